@@ -265,7 +265,7 @@ fn no_byte_of_a_file_holds_a_secret() {
     assert_eq!(found_in("orders.incident"), [""; 0]);
     assert!(printed.contains("card_numbers (72)") && printed.contains("their values elsewhere (72)"), "{printed}");
     let file = shop.dir.path().join("orders.incident");
-    if std::env::var_os("UPDATE_EXPECT").is_some() {
+    if std::env::var_os("UPDATE_EXPECT").is_some() && !std::fs::exists(sample()).unwrap() {
         std::fs::copy(&file, sample()).unwrap();
     }
     check_orders(&file);

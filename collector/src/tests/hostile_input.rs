@@ -76,7 +76,10 @@ fn over_long_ids_are_dropped_and_their_records_kept() {
     let attack = Attack::begin();
     let partial = attack.http(PROTOBUF, "identity", encoded_request(records)).protobuf().partial_success.unwrap();
     assert_eq!(partial.rejected_log_records, 0);
-    assert!(partial.error_message.contains("2 trace ids") && partial.error_message.contains("3 span ids"));
+    assert!(
+        partial.error_message.contains("32 hexadecimal digits (records stored without them): 2")
+            && partial.error_message.contains("16 hexadecimal digits (records stored without them): 3")
+    );
     let long = "f".repeat(1_000_000);
     let json = format!(
         r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{{"traceId":"{long}"}},{{"spanId":"{long}"}},{{}}]}}]}}]}}"#

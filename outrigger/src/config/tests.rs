@@ -85,7 +85,7 @@ collector:
             "outrigger.yaml:11:19: collector.otlp.request_size: \"64Mb\" is not a size",
             "outrigger.yaml:12:5: collector.otlp.request_size: ",
             "outrigger.yaml:13:19: collector.http.listen: the environment variable WEB is not set",
-            "outrigger.yaml:14:31: collector.wal.budget: 100MiB is less than four segments of 64MiB (with collector.wal.segment_size in line 14)",
+            "outrigger.yaml:14:31: collector.wal.budget: 100MiB is less than four segments of 64MiB (with collector.wal.segment_size on line 14)",
             "outrigger.yaml:15:21: collector.query.timeout: \"30\" has no unit",
             "outrigger.yaml:15:38: collector.query.concurrency: \"many\" is not a whole number",
         ],

@@ -74,7 +74,7 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
         }
         lines.extend(nothing.advice.iter().map(|one| format!("  {}; {}", escaped(&one.message), escaped(&one.remedy))));
         if nothing.cut_short.0.is_some() {
-            lines.push("some of these checks timed out".to_owned());
+            lines.push("  some of these checks timed out".to_owned());
         }
     }
     lines

@@ -80,7 +80,9 @@ fn every_configuration_of_the_documentation_is_valid() {
         for block in blocks(&text, "yaml").filter(|block| SECTIONS.contains(&block.split(':').next().unwrap())) {
             count += 1;
             let parsed = service::config::parse::<OutriggerConfig>(&page.display().to_string(), block, &variable);
-            errors.extend(parsed.err().map(|error| error.to_string()));
+            let text = parsed.err().map(|errors| errors.to_string()).unwrap_or_default();
+            // The examples name files that the reader provides.
+            errors.extend(text.lines().filter(|line| !line.contains("No such file")).map(str::to_owned));
         }
     }
     assert!(errors.is_empty() && count >= 40, "of {count} examples:\n{}", errors.join("\n"));

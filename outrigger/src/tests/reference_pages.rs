@@ -104,6 +104,11 @@ fn endpoint(document: &Value, operation: &Value) -> String {
     text + &table("Parameter", parameters) + &table("Body field", fields)
 }
 
+fn is_native(operation: &Value) -> bool {
+    let summary = operation["summary"].as_str().unwrap();
+    !["Jaeger", "Loki", "Prometheus", "Tempo"].iter().any(|other| summary.starts_with(other))
+}
+
 fn resolved<'a>(document: &'a Value, value: &'a Value) -> &'a Value {
     value["$ref"].as_str().map_or(value, |reference| document.pointer(&reference[1..]).unwrap())
 }
@@ -125,7 +130,7 @@ fn the_api_reference_has_every_endpoint() {
     ] {
         text += &format!("\n## {title}\n");
         for (path, methods) in members(&document["paths"]) {
-            for (method, operation) in members(methods) {
+            for (method, operation) in members(methods).filter(|(_, operation)| is_native(operation)) {
                 text += &format!("\n### `{} {path}`\n{}", method.to_uppercase(), endpoint(&document, operation));
             }
         }

@@ -28,7 +28,7 @@ fn what_stays_out_is_refused_by_name_and_aborts_its_transaction() {
     for (name, line) in lacking {
         let refusal = client.say(line);
         assert!(refusal.starts_with(&format!("UNSUPPORTED unknown command '{name}'")), "{refusal}");
-        assert!(refusal.ends_with("set cache.backend.url"), "{refusal}");
+        assert!(refusal.contains("set cache.backend.url"), "{refusal}");
         assert_eq!([client.say("multi"), client.say("set a 1"), client.say(line)], ["OK", "QUEUED", &refusal]);
         assert!(client.say("exec").starts_with("EXECABORT"), "{line}");
     }

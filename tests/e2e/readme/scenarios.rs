@@ -85,7 +85,6 @@ mod suite_network {
             venv,
             activate,
             pip,
-            bootstrap,
             name,
             endpoint,
             protocol,
@@ -102,7 +101,7 @@ mod suite_network {
         // The machines cannot reach the package index.
         let project = tempfile::tempdir().unwrap();
         let enter = format!("cd '{}'", project.path().display());
-        run("sh", &["-ec", &[&*enter, &venv, &activate, &pip, &bootstrap].join("\n")]).unwrap();
+        run("sh", &["-ec", &[&*enter, &venv, &activate, &pip].join("\n")]).unwrap();
         let save = |file, text: &str| fs::write(project.path().join(file), text).unwrap();
         save("app.py", &blocks(page, "python")[0]);
 

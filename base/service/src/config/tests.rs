@@ -217,7 +217,7 @@ fn twelve_planted_errors_are_reported_all_at_once() {
          13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a \
          default: ${env:PASSWORD:-...}\n\
          15:1: memory: duplicate key, first defined on line 14; allowed: unique keys\n\
-         16:1: fsync: the key has no effect; allowed: remove it",
+         16:1: fsync: the key has no effect; allowed: nothing here; remove it",
     );
 }
 
@@ -383,7 +383,7 @@ fn the_written_defaults_are_the_defaults() {
         "  # Where to listen.\n  listen: 127.0.0.1:7070\n",
         "  segment_size: 64MiB\n",
         "allowed_hosts: []\n",
-        "# password: a text\n",
+        "# password: a string\n",
         "memory: 50%\n",
     ] {
         assert!(text.contains(expected), "no {expected:?} in\n{text}");

@@ -55,7 +55,7 @@ fn seeds() -> Vec<(&'static str, Vec<u8>)> {
 
 #[test]
 fn any_bytes_in_the_directory_are_survived() {
-    if std::env::var_os("UPDATE_EXPECT").is_some() {
+    if std::env::var_os("UPDATE_SAMPLES").is_some() {
         let folder = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fuzz/corpus")).join(TARGET);
         fs::create_dir_all(&folder).unwrap();
         for (name, bytes) in seeds() {

@@ -1,6 +1,6 @@
 //! The log that version 1 of the format left behind, which must open for ever.
 //!
-//! The sample is in tests/formats/wal-1. `UPDATE_EXPECT=1` rewrites it. Do that only for a new version of the format, which gets its own
+//! The sample is in tests/formats/wal-1. `UPDATE_SAMPLES=1` rewrites it. Do that only for a new version of the format, which gets its own
 //! directory; this one stays unchanged.
 
 use super::bodies::body;
@@ -66,7 +66,7 @@ fn store(disk: &FaultyDisk) {
 
 #[test]
 fn a_log_of_version_1_is_opened_read_and_gone_on_with() {
-    if std::env::var_os("UPDATE_EXPECT").is_some() {
+    if std::env::var_os("UPDATE_SAMPLES").is_some() {
         store(&make());
     }
     let mut log = PlainLog::on(load(), settings());

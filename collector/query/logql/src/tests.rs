@@ -186,7 +186,7 @@ fn an_error_has_its_position_and_says_what_to_do() {
         ("{} | a > b", (1, 10), "a duration such as 250ms"),
         ("{} |> `<a>`", (1, 7), "write <_>"),
         ("{} | line_format `{{ add 1 2 }}`", (1, 18), "function \"add\" not defined"),
-        ("{} | line_format `{{ if .a }}x`", (1, 18), "lacks its {{end}}"),
+        ("{} | line_format `{{ if .a }}x`", (1, 18), "has no matching {{end}}"),
         ("{} | line_format `{{ else }}`", (1, 18), "unexpected {{else}}"),
         ("rate_counter({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
         ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),

@@ -68,7 +68,7 @@ fn errors_are_found_when_the_rule_is_read() {
         ("{{ $label.job }}", "undefined variable \"$label\""),
         ("{{ if 1 }}{{ $x := 1 }}{{ end }}{{ $x }}", "undefined variable"),
         ("{{ define \"a\" }}{{ $value }}{{ end }}", "undefined variable"),
-        ("{{ if $value }}", "{{if}} lacks its {{end}}"),
+        ("{{ if $value }}", "{{if}} has no matching {{end}}"),
         ("{{ end }}", "unexpected {{end}}"),
         ("{{ break }}", "outside {{range}}"),
         ("{{ (humanize $value }}", "expected )"),

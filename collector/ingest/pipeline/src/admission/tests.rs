@@ -227,7 +227,8 @@ fn oddities_are_told_although_everything_is_taken() {
     let receipt = reply.receipt();
     assert_eq!(receipt.rejected, 0);
     assert!(
-        receipt.message.contains("1 string indexes") && receipt.message.contains("1 severity numbers"),
+        receipt.message.contains("string indexes outside of profiles (ignored): 1")
+            && receipt.message.contains("or the nearest number): 1"),
         "{receipt:?}"
     );
 

@@ -70,7 +70,7 @@ export interface paths {
         put?: never;
         /**
          * The Model Context Protocol, for agents
-         * @description Streamable HTTP without sessions: each JSON-RPC request gets one JSON answer. All tools only read.
+         * @description Stateless streamable HTTP: each JSON-RPC request gets one JSON response. All tools are read-only.
          */
         post: {
             parameters: {
@@ -184,7 +184,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Their names. */
+                /** @description The names. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -235,7 +235,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Their names. */
+                /** @description The names. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -413,7 +413,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -443,7 +443,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -507,7 +507,7 @@ export interface paths {
                     };
                     content?: never;
                 };
-                /** @description A parameter is invalid, or only names match that are not stored. */
+                /** @description A parameter is invalid, or the selector matches only computed series. */
                 400: {
                     headers: {
                         [name: string]: unknown;
@@ -518,7 +518,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -568,7 +568,7 @@ export interface paths {
                     };
                     content?: never;
                 };
-                /** @description A parameter is invalid, or only names match that are not stored. */
+                /** @description A parameter is invalid, or the selector matches only computed series. */
                 400: {
                     headers: {
                         [name: string]: unknown;
@@ -579,7 +579,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -611,9 +611,9 @@ export interface paths {
                     brief?: boolean;
                     /** @description Only alerts and rules that have all of these words in their name, labels, annotations or query. */
                     find?: string;
-                    /** @description How many alerts of each state are listed: 50 when absent, at most 5,000. */
+                    /** @description Maximum number of alerts per state: 50 by default, at most 5,000. */
                     limit?: number;
-                    /** @description The id of an alert that is listed in any case, with its `deliveries`. */
+                    /** @description The id of an alert that is always listed, with its `deliveries`. */
                     open?: string;
                     /** @description Only the alerts of this service: by their label `service`, `service_name` or `job`, or else by their rule's query. */
                     service?: string;
@@ -624,7 +624,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Those of the caller's tenant. */
+                /** @description The alerts of the caller's tenant. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -656,23 +656,23 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The values that a search rule had over a range
-         * @description Each value covers one window. A record counts at its own time.
+         * The values of a search rule over a time range
+         * @description Each value covers one window. Records are counted by their timestamp.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description Now when absent. */
+                    /** @description Defaults to now. */
                     end?: string;
-                    /** @description The labels of an alert, as a JSON object. Only its curve is returned. */
+                    /** @description The labels of an alert, as a JSON object. Only that alert's series is returned. */
                     labels?: string;
-                    /** @description The search of a rule. Leave out its last `where` to get the values below its limit too. */
+                    /** @description The search of a rule. Omit the last `where` to include values below the threshold. */
                     q?: string;
-                    /** @description `logs` when absent, or `spans`. */
+                    /** @description `logs` by default, or `spans`. */
                     signal?: string;
                     /** @description RFC 3339, or `-1h`. Without a range: the last hour. */
                     start?: string;
-                    /** @description The window of the rule, up to 31 days; 300 when absent. */
+                    /** @description The window of the rule, up to 31 days; 300 by default. */
                     window_seconds?: number;
                 };
                 header?: never;
@@ -681,7 +681,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description A curve for each group of the search. */
+                /** @description One series for each group of the search. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -721,7 +721,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -826,8 +826,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Sends refused alerts again
-         * @description Each goes to the receiver that refused it. An alert that is refused again is kept, with the new reason.
+         * Retries refused alerts
+         * @description Each alert is sent to the receiver that refused it. An alert that is refused again is kept, with the new reason.
          */
         post: {
             parameters: {
@@ -838,7 +838,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description They are queued. */
+                /** @description The requests are queued. */
                 202: {
                     headers: {
                         [name: string]: unknown;
@@ -917,7 +917,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Those of `collector.bridges.caches`, or else the one in this process. */
+                /** @description The entries of `collector.bridges.caches`, or else the one in this process. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -952,7 +952,7 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description Maximum number of keys: up to 100, and 10 when absent. */
+                    /** @description Maximum number of keys: up to 100, and 10 by default. */
                     limit?: string;
                 };
                 header?: never;
@@ -963,7 +963,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -997,7 +997,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The type, remaining time and value of a key
+         * The type, TTL and value of a key
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
         get: {
@@ -1014,7 +1014,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1048,7 +1048,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Counts, memory, namespaces and times of a cache since its start
+         * Statistics of a cache since start-up: counts, memory, namespaces and latency
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
         get: {
@@ -1062,7 +1062,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1105,7 +1105,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Each with its state and what it stores. */
+                /** @description The collectors, with their state and stored data. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1151,7 +1151,7 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Adopts it even while it runs, with a shorter retention, and without what it has not published or what cannot be read.
+                         * @description Adopts the collector even if it is running, has a longer retention, or has unpublished or unreadable data.
                          * @default false
                          */
                         force?: boolean;
@@ -1193,7 +1193,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** What changed between two sides of a service */
+        /** Compares two summaries of a service */
         post: {
             parameters: {
                 query?: never;
@@ -1292,7 +1292,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The changes that are clear and large enough to matter. */
+                /** @description The significant changes. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1321,21 +1321,24 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What a service did in a range, for a comparison */
+        /** Summarises a service over a time range, for a comparison */
         get: {
             parameters: {
                 query: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string;
                     /** @description The attribute that holds the version, by default `service.version`. */
                     field?: string;
                     /** @description The service. */
                     service: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                     /** @description Only this version. */
                     version?: string;
@@ -1346,7 +1349,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Its requests, their calls, and its messages, counted. */
+                /** @description Counts of the service's requests, calls and log messages. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1377,23 +1380,26 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * What is wrong, where, and since when
-         * @description The range is compared with an equally long period before it, of at least an hour. Findings are counted facts, each with the query `q` for its records; what was there all along is not reported. `faults` come from spans, `patterns` from log records, `releases` from both.
+         * Problems detected in a time range
+         * @description The range is compared with an equally long period before it, of at least an hour. Each finding has counts and a query `q` for its records. Problems that also occur in the baseline are not reported. `faults` come from spans, `patterns` from log records, `releases` from both.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum findings of each kind; the clearest are kept. */
+                    /** @description Maximum number of findings of each kind; the most significant are kept. */
                     limit?: number;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -1433,7 +1439,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Where telemetry is forwarded, and what was refused there
+         * Lists forwarding destinations and their refused requests
          * @description Refused requests are kept in the data directory for 30 days, up to 256 MiB per route.
          */
         get: {
@@ -1476,8 +1482,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Sends the refused requests of a destination again
-         * @description They follow the requests in flight. A request that is refused again is kept, with the new reason.
+         * Retries the refused requests of a destination
+         * @description The requests are sent after those in flight. A request that is refused again is kept, with the new reason.
          */
         post: {
             parameters: {
@@ -1491,7 +1497,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description They are queued. */
+                /** @description The requests are queued. */
                 202: {
                     headers: {
                         [name: string]: unknown;
@@ -1519,30 +1525,33 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Whether a new version is worse than the one before
-         * @description Compares failures, durations and calls for each operation, messages of level warn or above, and what callers saw. It may be asked again and again without raising false alarms. The status is 200 for every verdict.
+         * Whether a new version is worse than the previous one
+         * @description Compares failures, durations and calls for each operation, messages of level warn or above, and what callers saw. Polling does not cause false alarms. The status is 200 for every verdict.
          */
         get: {
             parameters: {
                 query: {
                     /** @description The old version; by default the one that ran last. */
                     against?: string;
-                    /** @description Judges as if it were this time. */
+                    /** @description Evaluates the gate as of this time. */
                     at?: string;
                     /** @description The attribute that holds the version, by default `service.version`. Any other needs `since`. */
                     field?: string;
-                    /** @description How much time from then on is judged, such as `10m`. Until it has passed, only `worse` is possible. By default all so far. */
+                    /**
+                     * @description The length of the evaluation period, such as `10m`. Until it ends, the only possible verdict is `worse`.
+                     *     Defaults to all time since the deployment.
+                     */
                     for?: string;
                     /** @description The service; `checkout.prod` where several namespaces have that name. */
                     service: string;
-                    /** @description When the new version came: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours. */
+                    /** @description When the new version was deployed: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours. */
                     since?: string;
                     /**
                      * @description The new version. Without it, `since` divides new from old; without both, the newest version is judged if an older one
                      *     runs beside it.
                      */
                     version?: string;
-                    /** @description How much time at the start is left out. By default a fifth of `for`, and at most a minute. */
+                    /** @description The initial period to ignore. Defaults to a fifth of `for`, up to one minute. */
                     warm_up?: string;
                 };
                 header?: never;
@@ -1584,7 +1593,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * The gate as a webhook of Flagger
+         * The deployment gate as a Flagger webhook
          * @description A hook of the type `rollback` sets `succeed_on: worse`, since Flagger rolls back when that hook succeeds.
          */
         post: {
@@ -1597,7 +1606,7 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that is answered with 200, `no_worse` or `worse`. */
+                        /** @description The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that returns 200, `no_worse` or `worse`. */
                         metadata?: {
                             [key: string]: unknown;
                         } | null;
@@ -1607,7 +1616,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The verdict is that of `succeed_on`, by default `no_worse`. */
+                /** @description The verdict matches `succeed_on`, by default `no_worse`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1619,7 +1628,7 @@ export interface paths {
                 400: components["responses"]["Error"];
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It is another one; Flagger shows this text in its events. */
+                /** @description The verdict does not match; Flagger shows this text in its events. */
                 412: {
                     headers: {
                         [name: string]: unknown;
@@ -1685,25 +1694,25 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Saves a range of time as an incident file
-         * @description The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` shows the page on it. A range that does not fit the time or memory of one query is refused.
+         * Saves a time range as an incident file
+         * @description The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` opens it in the web UI. A range that exceeds the timeout or memory limit of one query is refused.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description What happened, in a line. */
+                    /** @description A one-line description of the incident. */
                     about?: string;
-                    /** @description The end of the range, exclusive; now when absent. */
+                    /** @description The end of the range, exclusive; now by default. */
                     end?: string;
                     /** @description Does not mask tokens, passwords, card numbers and resident numbers. */
                     keep_secrets?: boolean;
                     /** @description Comma-separated fields whose values are masked. */
                     mask?: string;
-                    /** @description The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end when absent. */
+                    /** @description The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end by default. */
                     start?: string;
-                    /** @description The time zone of times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
-                    /** @description The page to open: a path below `/ui/` with its query. The services of the range when absent. */
+                    /** @description The page to open: a path below `/ui/` with its query. The services of the range by default. */
                     view?: string;
                 };
                 header?: never;
@@ -1782,19 +1791,22 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * What senders leave out or get wrong, and what to change
+         * Instrumentation problems, and how to fix them
          * @description Log records and spans are checked within the range; metrics as they are now.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -1885,7 +1897,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -1896,7 +1908,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1956,7 +1968,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -1967,7 +1979,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2036,7 +2048,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -2045,7 +2057,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2105,7 +2117,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -2114,7 +2126,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2180,30 +2192,33 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum length of each list of fields in the answer. */
+                    /** @description Maximum length of each list of fields in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
                     /** @description The query that selects among the matches of `q`. */
                     selected?: string;
-                    /** @description Selects only what began before this time. */
+                    /** @description Selects only records that start before this time. */
                     selected_end?: string;
-                    /** @description Selects only what began at this time or later. */
+                    /** @description Selects only records that start at or after this time. */
                     selected_start?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /**
-                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the other spans
-                     *     of that operation. Excludes the other ways to select.
+                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
+                     *     other spans of that operation. Cannot be combined with another selection.
                      */
                     slowest?: boolean;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2251,7 +2266,7 @@ export interface paths {
                     after?: number;
                     /** @description Maximum number of records before it. */
                     before?: number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The `id` of the record. */
                     id?: string;
@@ -2300,7 +2315,7 @@ export interface paths {
         put?: never;
         /**
          * Deletes the matching records
-         * @description Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
+         * @description Once the response is sent, the records appear in no result, even after a crash. They are removed from disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
          */
         post: {
             parameters: {
@@ -2323,24 +2338,25 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
-                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                         *     `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
                         /**
-                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @description The records to delete; `*` for all. Pipes are not allowed.
                          * @default
                          */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                     "application/x-www-form-urlencoded": {
@@ -2355,30 +2371,31 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
-                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                         *     `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
                         /**
-                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @description The records to delete; `*` for all. Pipes are not allowed.
                          * @default
                          */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                 };
             };
             responses: {
-                /** @description What was deleted, or would be. */
+                /** @description What was deleted, or would be deleted in a dry run. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2409,7 +2426,7 @@ export interface paths {
         };
         /**
          * All matching records, newest first, as NDJSON or CSV
-         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off without saying so has failed. At most 64 run at once, 16 per tenant.
+         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that is interrupted without a reason has failed. At most 64 run at once, 16 per tenant.
          */
         get: {
             parameters: {
@@ -2421,10 +2438,10 @@ export interface paths {
                     columns?: string;
                     /** @description `next` of an export or a search, to continue after it. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string;
                     format?: "ndjson" | "csv";
-                    /** @description Maximum number of records; all when absent. */
+                    /** @description Maximum number of records; all by default. */
                     limit?: number;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -2433,11 +2450,14 @@ export interface paths {
                      *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
                      */
                     raw?: boolean;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2485,21 +2505,24 @@ export interface paths {
         get: {
             parameters: {
                 query: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description Maximum number of values in the answer. */
+                    /** @description Maximum number of values in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2543,21 +2566,24 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum number of fields in the answer. */
+                    /** @description Maximum number of fields in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
                     /** @description How many of the newest matching records are sampled. */
                     sample?: number;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2601,22 +2627,25 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /**
-                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
-                     *     into about 60 buckets of a round width.
+                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
+                     *     divided into about 60 buckets of a round width.
                      */
                     interval?: string;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2663,24 +2692,27 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /**
-                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
-                     *     about 30 buckets of a round width.
+                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
+                     *     into about 30 buckets of a round width.
                      */
                     interval?: string;
-                    /** @description Maximum number of patterns in the answer. */
+                    /** @description Maximum number of patterns in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -2728,32 +2760,35 @@ export interface paths {
             parameters: {
                 query?: {
                     /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                     *     record of this collector. Not with pipes.
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
                      */
                     after?: string | number;
-                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    /** @description By default, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
                     /**
-                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                     *     absent.
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
                      */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
-                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean;
                 };
                 header?: never;
@@ -2795,32 +2830,32 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                         *     record of this collector. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                         *     of a record of this collector. Not supported with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
-                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                         cursor?: string | null;
                         /**
-                         * @description The end of the range, exclusive; open when absent.
+                         * @description The end of the range, exclusive; open by default.
                          * @default null
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
                          * @default null
                          */
                         explain?: boolean | null;
                         /**
-                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @description By default, the Accept header decides; the default is `json`.
                          * @enum {string|null}
                          */
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                         *     absent.
+                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                         *     default.
                          * @default null
                          */
                         limit?: number | null;
@@ -2829,17 +2864,20 @@ export interface paths {
                          * @default
                          */
                         q?: string;
-                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        /**
+                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                         *     the last hour.
+                         */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                         tz?: string | null;
                         /**
-                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
                          * @default null
                          */
                         why?: boolean | null;
@@ -2882,32 +2920,35 @@ export interface paths {
             parameters: {
                 query?: {
                     /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                     *     record of this collector. Not with pipes.
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
                      */
                     after?: string | number;
-                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    /** @description By default, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
                     /**
-                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                     *     absent.
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
                      */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
-                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean;
                 };
                 header?: never;
@@ -2916,7 +2957,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -2946,32 +2987,32 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                         *     record of this collector. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                         *     of a record of this collector. Not supported with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
-                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                         cursor?: string | null;
                         /**
-                         * @description The end of the range, exclusive; open when absent.
+                         * @description The end of the range, exclusive; open by default.
                          * @default null
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
                          * @default null
                          */
                         explain?: boolean | null;
                         /**
-                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @description By default, the Accept header decides; the default is `json`.
                          * @enum {string|null}
                          */
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                         *     absent.
+                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                         *     default.
                          * @default null
                          */
                         limit?: number | null;
@@ -2980,17 +3021,20 @@ export interface paths {
                          * @default
                          */
                         q?: string;
-                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        /**
+                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                         *     the last hour.
+                         */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                         tz?: string | null;
                         /**
-                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
                          * @default null
                          */
                         why?: boolean | null;
@@ -2998,7 +3042,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3093,7 +3137,7 @@ export interface paths {
                 query?: {
                     /** @description Only this metric. */
                     metric?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -3102,7 +3146,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3169,7 +3213,7 @@ export interface paths {
         put?: never;
         /**
          * Deletes the samples and exemplars of the matching series
-         * @description Once the answer is sent, they appear in no result, even after a crash. They leave the disk within minutes. Samples that arrive later are stored as usual.
+         * @description Once the response is sent, the samples appear in no result, even after a crash. They are removed from disk within minutes. Samples that arrive later are stored as usual.
          */
         post: {
             parameters: {
@@ -3193,14 +3237,14 @@ export interface paths {
                         end?: (string | number) | null;
                         /** @description A series selector, such as `http_requests_total{job="test"}`. */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                     "application/x-www-form-urlencoded": {
@@ -3216,20 +3260,20 @@ export interface paths {
                         end?: (string | number) | null;
                         /** @description A series selector, such as `http_requests_total{job="test"}`. */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                 };
             };
             responses: {
-                /** @description What was deleted, or would be. */
+                /** @description What was deleted, or would be deleted in a dry run. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3259,7 +3303,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Finds names by their beginning, in spite of typing errors
+         * Finds names by prefix, tolerating typos
          * @description Topics need the scope `queue` as well, and cache namespaces the scope `cache`.
          */
         get: {
@@ -3271,7 +3315,7 @@ export interface paths {
                     limit?: string;
                     /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
                     parent?: string;
-                    /** @description What was typed, up to 256 bytes. Without it the most frequent names are listed. */
+                    /** @description The text to complete, up to 256 bytes. Without it the most frequent names are listed. */
                     q?: string;
                     /** @description Only names that occur in this signal: `logs`, `spans` or `metrics`. */
                     signal?: string;
@@ -3354,9 +3398,9 @@ export interface paths {
                 query?: {
                     /** @description The PromQL expression. */
                     query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -3365,7 +3409,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3421,9 +3465,9 @@ export interface paths {
                 query?: {
                     /** @description The PromQL expression. */
                     query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -3432,7 +3476,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3508,7 +3552,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3575,7 +3619,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3644,9 +3688,9 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
                     step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -3655,7 +3699,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3715,9 +3759,9 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
                     step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -3726,7 +3770,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3795,7 +3839,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Those of `collector.bridges.queues`, or else the one in this process. */
+                /** @description The entries of `collector.bridges.queues`, or else the one in this process. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3838,7 +3882,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3880,7 +3924,7 @@ export interface paths {
                 query?: {
                     /** @description The first sequence. */
                     from?: string;
-                    /** @description Maximum number of dead letters: up to 1,000, and 100 when absent. */
+                    /** @description Maximum number of dead letters: up to 1,000, and 100 by default. */
                     limit?: string;
                 };
                 header?: never;
@@ -3893,7 +3937,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3951,7 +3995,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -3985,7 +4029,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Delivers dead letters again, selected by `all`, `sequences` or `reason`
+         * Redrives dead letters, selected by `all`, `sequences` or `reason`
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
         post: {
@@ -4007,7 +4051,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The answer of the bridge. */
+                /** @description The bridge's response. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4061,7 +4105,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4125,8 +4169,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * When the alerts of rule files would have fired
-         * @description Runs the rules over what is stored. Nothing is sent or stored.
+         * Backtests alerting rules against stored data
+         * @description Shows when the alerts would have fired. Nothing is sent or stored.
          */
         post: {
             parameters: {
@@ -4138,7 +4182,7 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description The end of the range; now when absent. */
+                        /** @description The end of the range; now by default. */
                         end?: string | null;
                         /** @description Rule files, up to 1 MiB together. */
                         files?: {
@@ -4147,17 +4191,20 @@ export interface paths {
                         }[];
                         /**
                          * Format: uint
-                         * @description The `next` of the previous answer. Send its range too.
+                         * @description The `next` of the previous response. Send its range too.
                          * @default 0
                          */
                         first?: number;
-                        /** @description The interval of groups that set none; `1m` when absent. */
+                        /** @description The evaluation interval of groups without their own; `1m` by default. */
                         interval?: string | null;
-                        /** @description How far back from now, such as `30d`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        /**
+                         * @description How far back from now, such as `30d`. Cannot be combined with `start` or `end`. The default range is the last
+                         *     hour.
+                         */
                         since?: string | null;
                         /** @description The start of the range: RFC 3339, or `-1h`. */
                         start?: string | null;
-                        /** @description The shortest time between two evaluations, for a faster and coarser answer. */
+                        /** @description The shortest time between two evaluations, for a faster and coarser result. */
                         step?: string | null;
                     };
                 };
@@ -4198,7 +4245,7 @@ export interface paths {
                 query?: {
                     /** @description The name of a rule that is about to be saved, for `receivers`. */
                     name?: string;
-                    /** @description Its service. */
+                    /** @description The service of that rule. */
                     service?: string;
                 };
                 header?: never;
@@ -4207,7 +4254,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The rules, and where a new one would be sent. */
+                /** @description The rules, and the receivers that a new rule would notify. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4243,7 +4290,7 @@ export interface paths {
         put?: never;
         /**
          * Saves a search as an alerting rule
-         * @description It is durable before the answer is sent, and is evaluated from then on.
+         * @description The rule is durable before the response is sent, and is evaluated from then on.
          */
         post: {
             parameters: {
@@ -4257,15 +4304,15 @@ export interface paths {
                     "application/json": {
                         /**
                          * Format: uint32
-                         * @description It fires while more records than this match within the window.
+                         * @description The threshold: the alert fires while more records than this match within the window.
                          */
                         above: number;
-                        /** @description The name of its alert. */
+                        /** @description The alert name. */
                         name: string;
                         /** @description A search without pipes. */
                         q: string;
                         /**
-                         * @description The label `service` of its alert.
+                         * @description The `service` label of the alert.
                          * @default
                          */
                         service?: string;
@@ -4277,7 +4324,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description It is saved. */
+                /** @description The rule is saved. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4326,7 +4373,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description It is removed, and its alert is resolved. */
+                /** @description The rule is removed, and its alert is resolved. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4367,7 +4414,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -4376,7 +4423,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4438,7 +4485,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -4447,7 +4494,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4515,17 +4562,20 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -4565,21 +4615,24 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Which service calls which */
+        /** The service graph */
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -4623,24 +4676,27 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /**
-                     * @description The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. When absent, the range is divided
-                     *     into about 60 buckets of a round width. Whole minutes are the fastest.
+                     * @description The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. By default, the range is
+                     *     divided into about 60 buckets of a round width. Whole minutes are the fastest.
                      */
                     interval?: string;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
                     /** @description Only this service, and each of its `operations` too. This is faster than a condition in `q`. */
                     service?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -4680,21 +4736,24 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The figures of each operation of a service */
+        /** Requests, errors and durations of each operation of a service */
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -4736,7 +4795,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Who is signed in, or how to sign in */
+        /** The current session and the available sign-in methods */
         get: {
             parameters: {
                 query?: never;
@@ -4760,7 +4819,7 @@ export interface paths {
         put?: never;
         /**
          * Signs in with a token
-         * @description For the collector's own page: `Origin` must name it. Programs send a token instead.
+         * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
         post: {
             parameters: {
@@ -4794,7 +4853,7 @@ export interface paths {
         };
         /**
          * Signs out
-         * @description For the collector's own page: `Origin` must name it. Programs send a token instead.
+         * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
         delete: {
             parameters: {
@@ -4828,7 +4887,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Where the identity provider sends a browser back to */
+        /** The OpenID Connect callback */
         get: {
             parameters: {
                 query?: {
@@ -4843,7 +4902,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Leads to the address where the sign-in began. */
+                /** @description Redirects to the URL where the sign-in began. */
                 303: {
                     headers: {
                         [name: string]: unknown;
@@ -4872,7 +4931,7 @@ export interface paths {
         put?: never;
         /**
          * Begins a sign-in at the identity provider
-         * @description For the collector's own page: `Origin` must name it. Programs send a token instead.
+         * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
         post: {
             parameters: {
@@ -4885,7 +4944,7 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Asks the provider to show its login form even if it knows the browser.
+                         * @description Asks the provider to show its login form even if the user is already signed in there.
                          * @default false
                          */
                         other_account?: boolean;
@@ -4895,7 +4954,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The provider's login page, or this page at its public URL. */
+                /** @description The provider's login page, or the web UI at its public URL. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4923,7 +4982,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The silences of the caller's tenant that have not ended */
+        /** The active silences of the caller's tenant */
         get: {
             parameters: {
                 query?: never;
@@ -4933,7 +4992,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Those made here and in the Alertmanagers, by their end. */
+                /** @description Silences created here and in the Alertmanagers, ordered by end time. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4967,8 +5026,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Silences alerts for a while
-         * @description It is durable before the answer is sent, and is then copied to each Alertmanager.
+         * Creates a silence
+         * @description The silence is durable before the response is sent, and is then copied to each Alertmanager.
          */
         post: {
             parameters: {
@@ -4980,14 +5039,14 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description Needed where callers have no credentials. Otherwise the name of the credential is used. */
+                        /** @description The author. Required without authentication; otherwise the name of the credential is used. */
                         by?: string | null;
-                        /** @description How long it lasts, such as `4h`, up to 90 days. Give this or `until`. */
+                        /** @description The duration of the silence, such as `4h`, up to 90 days. Set either this or `until`. */
                         for?: string | null;
-                        /** @description An alert is silenced if all of them match. At least one must not match an empty value. */
+                        /** @description An alert is silenced if all matchers match. At least one must not match an empty value. */
                         matchers: {
                             /**
-                             * @description `false` inverts the test.
+                             * @description `false` negates the matcher.
                              * @default true
                              */
                             isEqual?: boolean;
@@ -5000,7 +5059,7 @@ export interface paths {
                             value: string;
                         }[];
                         reason: string;
-                        /** @description When it ends, in RFC 3339. */
+                        /** @description The end time, in RFC 3339. */
                         until?: string | null;
                     };
                 };
@@ -5055,7 +5114,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description It has ended. */
+                /** @description The silence has ended. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -5093,30 +5152,33 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum length of each list of fields in the answer. */
+                    /** @description Maximum length of each list of fields in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
                     /** @description The query that selects among the matches of `q`. */
                     selected?: string;
-                    /** @description Selects only what began before this time. */
+                    /** @description Selects only records that start before this time. */
                     selected_end?: string;
-                    /** @description Selects only what began at this time or later. */
+                    /** @description Selects only records that start at or after this time. */
                     selected_start?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /**
-                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the other spans
-                     *     of that operation. Excludes the other ways to select.
+                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
+                     *     other spans of that operation. Cannot be combined with another selection.
                      */
                     slowest?: boolean;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5164,7 +5226,7 @@ export interface paths {
                     after?: number;
                     /** @description Maximum number of records before it. */
                     before?: number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The `id` of the record. */
                     id?: string;
@@ -5213,7 +5275,7 @@ export interface paths {
         put?: never;
         /**
          * Deletes the matching records
-         * @description Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
+         * @description Once the response is sent, the records appear in no result, even after a crash. They are removed from disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
          */
         post: {
             parameters: {
@@ -5236,24 +5298,25 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
-                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                         *     `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
                         /**
-                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @description The records to delete; `*` for all. Pipes are not allowed.
                          * @default
                          */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                     "application/x-www-form-urlencoded": {
@@ -5268,30 +5331,31 @@ export interface paths {
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
-                         *     data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                         *     `cut_short`.
                          * @default false
                          */
                         partial?: boolean;
                         /**
-                         * @description Which records; `*` for all. Pipes are not allowed.
+                         * @description The records to delete; `*` for all. Pipes are not allowed.
                          * @default
                          */
                         q: string;
-                        /** @description How far back from now, such as `15m`. Excludes `start` and `end`. */
+                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days and times that name none. */
+                        /** @description The time zone for dates and times without an offset. */
                         tz?: string | null;
                     };
                 };
             };
             responses: {
-                /** @description What was deleted, or would be. */
+                /** @description What was deleted, or would be deleted in a dry run. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -5324,19 +5388,22 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970. */
                     interval?: string;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5345,7 +5412,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Exact counts, in six classes of duration for each power of ten. */
+                /** @description Exact counts, in six duration buckets per power of ten. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -5378,7 +5445,7 @@ export interface paths {
         };
         /**
          * All matching records, newest first, as NDJSON or CSV
-         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off without saying so has failed. At most 64 run at once, 16 per tenant.
+         * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that is interrupted without a reason has failed. At most 64 run at once, 16 per tenant.
          */
         get: {
             parameters: {
@@ -5390,10 +5457,10 @@ export interface paths {
                     columns?: string;
                     /** @description `next` of an export or a search, to continue after it. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string;
                     format?: "ndjson" | "csv";
-                    /** @description Maximum number of records; all when absent. */
+                    /** @description Maximum number of records; all by default. */
                     limit?: number;
                     /** @description The query, in the search language. Empty matches every record. */
                     q?: string;
@@ -5402,11 +5469,14 @@ export interface paths {
                      *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
                      */
                     raw?: boolean;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5454,21 +5524,24 @@ export interface paths {
         get: {
             parameters: {
                 query: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
                     field: string;
-                    /** @description Maximum number of values in the answer. */
+                    /** @description Maximum number of values in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5512,21 +5585,24 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum number of fields in the answer. */
+                    /** @description Maximum number of fields in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
                     /** @description How many of the newest matching records are sampled. */
                     sample?: number;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5570,22 +5646,25 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /**
-                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
-                     *     into about 60 buckets of a round width.
+                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
+                     *     divided into about 60 buckets of a round width.
                      */
                     interval?: string;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5632,24 +5711,27 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
                     /**
-                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
-                     *     about 30 buckets of a round width.
+                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
+                     *     into about 30 buckets of a round width.
                      */
                     interval?: string;
-                    /** @description Maximum number of patterns in the answer. */
+                    /** @description Maximum number of patterns in the response. */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -5697,32 +5779,35 @@ export interface paths {
             parameters: {
                 query?: {
                     /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                     *     record of this collector. Not with pipes.
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
                      */
                     after?: string | number;
-                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    /** @description By default, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
                     /**
-                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                     *     absent.
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
                      */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
-                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean;
                 };
                 header?: never;
@@ -5764,32 +5849,32 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                         *     record of this collector. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                         *     of a record of this collector. Not supported with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
-                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                         cursor?: string | null;
                         /**
-                         * @description The end of the range, exclusive; open when absent.
+                         * @description The end of the range, exclusive; open by default.
                          * @default null
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
                          * @default null
                          */
                         explain?: boolean | null;
                         /**
-                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @description By default, the Accept header decides; the default is `json`.
                          * @enum {string|null}
                          */
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                         *     absent.
+                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                         *     default.
                          * @default null
                          */
                         limit?: number | null;
@@ -5798,17 +5883,20 @@ export interface paths {
                          * @default
                          */
                         q?: string;
-                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        /**
+                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                         *     the last hour.
+                         */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                         tz?: string | null;
                         /**
-                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
                          * @default null
                          */
                         why?: boolean | null;
@@ -5851,32 +5939,35 @@ export interface paths {
             parameters: {
                 query?: {
                     /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                     *     record of this collector. Not with pipes.
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
                      */
                     after?: string | number;
-                    /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string;
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description When absent, the Accept header decides; the default is `json`. */
+                    /** @description By default, the Accept header decides; the default is `json`. */
                     format?: "json" | "ndjson";
                     /**
-                     * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                     *     absent.
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
                      */
                     limit?: number;
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
-                    /** @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most. */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean;
                 };
                 header?: never;
@@ -5885,7 +5976,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -5915,32 +6006,32 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-                         *     record of this collector. Not with pipes.
+                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                         *     of a record of this collector. Not supported with pipes.
                          * @default null
                          */
                         after?: (string | number) | null;
-                        /** @description `next` of the previous answer, to continue after it. Not with pipes. */
+                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                         cursor?: string | null;
                         /**
-                         * @description The end of the range, exclusive; open when absent.
+                         * @description The end of the range, exclusive; open by default.
                          * @default null
                          */
                         end?: (string | number) | null;
                         /**
-                         * @description Adds `explain` to the answer: what was skipped and why, and what was read.
+                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
                          * @default null
                          */
                         explain?: boolean | null;
                         /**
-                         * @description When absent, the Accept header decides; the default is `json`.
+                         * @description By default, the Accept header decides; the default is `json`.
                          * @enum {string|null}
                          */
                         format?: "json" | "ndjson" | null;
                         /**
                          * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-                         *     absent.
+                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                         *     default.
                          * @default null
                          */
                         limit?: number | null;
@@ -5949,17 +6040,20 @@ export interface paths {
                          * @default
                          */
                         q?: string;
-                        /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                        /**
+                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                         *     the last hour.
+                         */
                         since?: string | null;
                         /**
                          * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
                          * @default null
                          */
                         start?: (string | number) | null;
-                        /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                         tz?: string | null;
                         /**
-                         * @description Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
                          * @default null
                          */
                         why?: boolean | null;
@@ -5967,7 +6061,7 @@ export interface paths {
                 };
             };
             responses: {
-                /** @description The records, and what it took to find them. As NDJSON: one record per line, then a line with the key `summary`. */
+                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6066,7 +6160,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6131,21 +6225,24 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The end of the range, exclusive; open when absent. */
+                    /** @description The end of the range, exclusive; open by default. */
                     end?: string | number;
-                    /** @description Adds `explain` to the answer: what was skipped and why, and what was read. */
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean;
-                    /** @description Maximum number of traces in the answer. */
+                    /** @description Maximum number of traces in the response. */
                     limit?: number;
                     /** @description `slowest` returns the longest matches of the whole range. */
                     order?: "newest" | "slowest";
                     /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
                     q?: string;
-                    /** @description How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour. */
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
                     since?: string;
                     /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                     start?: string | number;
-                    /** @description The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent. */
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string;
                 };
                 header?: never;
@@ -6185,7 +6282,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** One trace with its logs, whatever its age */
+        /** One trace with its logs, regardless of its age */
         get: {
             parameters: {
                 query?: {
@@ -6200,7 +6297,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Its spans and log records, oldest first. */
+                /** @description The trace's spans and log records, oldest first. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6243,7 +6340,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The traces that it links to, the trace itself, and the traces that link to it. */
+                /** @description The trace, the traces that it links to, and the traces that link to it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6303,7 +6400,7 @@ export interface paths {
         put?: never;
         /**
          * Saves, replaces or renames a view
-         * @description A view is a named address of the page, shared within a tenant. It is durable before the answer is sent.
+         * @description A view is a named web UI path, shared within a tenant. It is durable before the response is sent.
          */
         post: {
             parameters: {
@@ -6407,7 +6504,7 @@ export interface paths {
                     };
                     content: {
                         "application/json": {
-                            /** @description Why the answer is incomplete. */
+                            /** @description Why the result is incomplete. */
                             error?: {
                                 /** Format: uint16 */
                                 httpCode: number;
@@ -6450,14 +6547,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Their names. */
+                /** @description The names. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            /** @description Why the answer is incomplete. */
+                            /** @description Why the result is incomplete. */
                             error?: {
                                 /** Format: uint16 */
                                 httpCode: number;
@@ -6511,14 +6608,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Their spans. */
+                /** @description The spans of the matching traces. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            /** @description Why the answer is incomplete. */
+                            /** @description Why the result is incomplete. */
                             error?: {
                                 /** Format: uint16 */
                                 httpCode: number;
@@ -6566,14 +6663,14 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Its spans. */
+                /** @description The spans of the trace. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            /** @description Why the answer is incomplete. */
+                            /** @description Why the result is incomplete. */
                             error?: {
                                 /** Format: uint16 */
                                 httpCode: number;
@@ -6614,17 +6711,17 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    /** @description How many of the newest lines are examined; 1,000 by default. */
                     line_limit?: string;
                 };
                 header?: never;
@@ -6635,7 +6732,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6674,17 +6771,17 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    /** @description How many of the newest lines are examined; 1,000 by default. */
                     line_limit?: string;
                 };
                 header?: never;
@@ -6695,7 +6792,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6743,17 +6840,17 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    /** @description How many of the newest lines are examined; 1,000 by default. */
                     line_limit?: string;
                 };
                 header?: never;
@@ -6762,7 +6859,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6801,17 +6898,17 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 when absent. */
+                    /** @description How many of the newest lines are examined; 1,000 by default. */
                     line_limit?: string;
                 };
                 header?: never;
@@ -6820,7 +6917,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6868,13 +6965,13 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -6883,7 +6980,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6922,13 +7019,13 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -6937,7 +7034,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -6991,7 +7088,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7036,7 +7133,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7080,17 +7177,17 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Loki: how much a selector matches */
+        /** Loki: statistics for a selector */
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7099,7 +7196,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7132,19 +7229,19 @@ export interface paths {
         };
         put?: never;
         /**
-         * Loki: how much a selector matches
+         * Loki: statistics for a selector
          * @description The parameters may also be sent as a form.
          */
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7153,7 +7250,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7201,17 +7298,17 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    /** @description Comma-separated labels to group by; those of the selector by default. */
                     targetLabels?: string;
                     /** @description `series`, or `labels` for one result for each label's name. */
                     aggregateBy?: string;
@@ -7222,7 +7319,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7267,17 +7364,17 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    /** @description Comma-separated labels to group by; those of the selector by default. */
                     targetLabels?: string;
                     /** @description `series`, or `labels` for one result for each label's name. */
                     aggregateBy?: string;
@@ -7288,7 +7385,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7342,21 +7439,21 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    /** @description Comma-separated labels to group by; those of the selector by default. */
                     targetLabels?: string;
                     /** @description `series`, or `labels` for one result for each label's name. */
                     aggregateBy?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
                 };
                 header?: never;
@@ -7365,7 +7462,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7410,21 +7507,21 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
-                    /** @description Labels to group by, with commas; those of the selector when absent. */
+                    /** @description Comma-separated labels to group by; those of the selector by default. */
                     targetLabels?: string;
                     /** @description `series`, or `labels` for one result for each label's name. */
                     aggregateBy?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
                 };
                 header?: never;
@@ -7433,7 +7530,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7487,13 +7584,13 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7502,7 +7599,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7547,13 +7644,13 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7562,7 +7659,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7616,13 +7713,13 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7633,7 +7730,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7678,13 +7775,13 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7695,7 +7792,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7749,13 +7846,13 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7764,7 +7861,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7809,13 +7906,13 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -7824,7 +7921,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7878,15 +7975,15 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
                 };
                 header?: never;
@@ -7895,7 +7992,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -7940,15 +8037,15 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description A LogQL selector, with or without stages; every record when absent. */
+                    /** @description A LogQL selector, with or without stages; every record by default. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
                 };
                 header?: never;
@@ -7957,7 +8054,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8007,13 +8104,13 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Loki: a metric query at one moment */
+        /** Loki: an instant query */
         get: {
             parameters: {
                 query?: {
                     /** @description The LogQL query. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
                 };
                 header?: never;
@@ -8022,7 +8119,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8061,7 +8158,7 @@ export interface paths {
         };
         put?: never;
         /**
-         * Loki: a metric query at one moment
+         * Loki: an instant query
          * @description The parameters may also be sent as a form.
          */
         post: {
@@ -8069,7 +8166,7 @@ export interface paths {
                 query?: {
                     /** @description The LogQL query. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
                 };
                 header?: never;
@@ -8078,7 +8175,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8128,21 +8225,21 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Loki: lines, or a metric over time */
+        /** Loki: a range query */
         get: {
             parameters: {
                 query?: {
                     /** @description The LogQL query. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
                     /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
                     direction?: string;
@@ -8153,7 +8250,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8192,7 +8289,7 @@ export interface paths {
         };
         put?: never;
         /**
-         * Loki: lines, or a metric over time
+         * Loki: a range query
          * @description The parameters may also be sent as a form.
          */
         post: {
@@ -8200,15 +8297,15 @@ export interface paths {
                 query?: {
                     /** @description The LogQL query. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
                     step?: string;
-                    /** @description Most results. */
+                    /** @description Maximum number of results. */
                     limit?: string;
                     /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
                     direction?: string;
@@ -8219,7 +8316,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8275,11 +8372,11 @@ export interface paths {
                 query?: {
                     /** @description A selector; may be repeated. */
                     "match[]"?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -8288,7 +8385,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8337,11 +8434,11 @@ export interface paths {
                 query?: {
                     /** @description A selector; may be repeated. */
                     "match[]"?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description Like `start`, and exclusive; now when absent. */
+                    /** @description Like `start`, and exclusive; now by default. */
                     end?: string;
-                    /** @description A duration such as `15m`; 1h when absent, and 6h for labels and series. */
+                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
                     since?: string;
                 };
                 header?: never;
@@ -8350,7 +8447,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8412,7 +8509,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8457,7 +8554,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Loki gives it. */
+                /** @description The result, in Loki's format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8502,7 +8599,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Loki: lines as they arrive
+         * Loki: live tail
          * @description Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another collector begins to be missing, a message names it in `warnings`.
          */
         get: {
@@ -8510,9 +8607,9 @@ export interface paths {
                 query?: {
                     /** @description The LogQL query. */
                     query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent. */
+                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
                     start?: string;
-                    /** @description How many stored lines are sent first, the newest since `start`; 100 when absent. */
+                    /** @description How many stored lines are sent first, the newest since `start`; 100 by default. */
                     limit?: string;
                 };
                 header?: never;
@@ -8521,7 +8618,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The connection is a WebSocket from here on. */
+                /** @description The connection is upgraded to a WebSocket. */
                 101: {
                     headers: {
                         [name: string]: unknown;
@@ -8575,7 +8672,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. Prometheus' protobuf format with native histograms, likewise. */
+                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. Prometheus' protobuf format with native histograms, if the Accept header asks for it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8627,7 +8724,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -8657,7 +8754,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -8721,7 +8818,7 @@ export interface paths {
                     };
                     content?: never;
                 };
-                /** @description A parameter is invalid, or only names match that are not stored. */
+                /** @description A parameter is invalid, or the selector matches only computed series. */
                 400: {
                     headers: {
                         [name: string]: unknown;
@@ -8732,7 +8829,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -8782,7 +8879,7 @@ export interface paths {
                     };
                     content?: never;
                 };
-                /** @description A parameter is invalid, or only names match that are not stored. */
+                /** @description A parameter is invalid, or the selector matches only computed series. */
                 400: {
                     headers: {
                         [name: string]: unknown;
@@ -8793,7 +8890,7 @@ export interface paths {
                 };
                 401: components["responses"]["Error"];
                 403: components["responses"]["Error"];
-                /** @description It timed out, or the collector is overloaded. */
+                /** @description The request timed out, or the collector is overloaded. */
                 503: {
                     headers: {
                         [name: string]: unknown;
@@ -8827,7 +8924,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8898,7 +8995,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -8909,7 +9006,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -8969,7 +9066,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -8980,7 +9077,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9049,7 +9146,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -9058,7 +9155,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9118,7 +9215,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -9127,7 +9224,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9192,7 +9289,7 @@ export interface paths {
                 query?: {
                     /** @description Only this metric. */
                     metric?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -9201,7 +9298,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9270,9 +9367,9 @@ export interface paths {
                 query?: {
                     /** @description The PromQL expression. */
                     query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -9281,7 +9378,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9337,9 +9434,9 @@ export interface paths {
                 query?: {
                     /** @description The PromQL expression. */
                     query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now when absent. */
+                    /** @description Seconds since 1970, or RFC 3339; now by default. */
                     time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -9348,7 +9445,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9424,7 +9521,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9491,7 +9588,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9560,9 +9657,9 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
                     step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -9571,7 +9668,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9631,9 +9728,9 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps when absent. */
+                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
                     step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m when absent. */
+                    /** @description How long a series keeps the value of its last sample; 5m by default. */
                     lookback_delta?: string;
                 };
                 header?: never;
@@ -9642,7 +9739,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9724,7 +9821,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9795,7 +9892,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -9804,7 +9901,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9866,7 +9963,7 @@ export interface paths {
                     start?: string;
                     /** @description Seconds since 1970, or RFC 3339. */
                     end?: string;
-                    /** @description Most results; 0 for all. */
+                    /** @description Maximum number of results; 0 for no limit. */
                     limit?: string;
                 };
                 header?: never;
@@ -9875,7 +9972,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -9946,7 +10043,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The answer, as Prometheus gives it. */
+                /** @description The result, in Prometheus' format. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -10045,7 +10142,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo: refuses TraceQL metrics, and names what to use instead */
+        /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
         get: {
             parameters: {
                 query?: never;
@@ -10075,7 +10172,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo: refuses TraceQL metrics, and names what to use instead */
+        /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
         get: {
             parameters: {
                 query?: never;
@@ -10113,15 +10210,15 @@ export interface paths {
                     /** @description Maximum number of traces. */
                     limit?: string;
                     maxDuration?: string;
-                    /** @description The least duration of the trace, such as `100ms`. */
+                    /** @description The minimum duration of the trace, such as `100ms`. */
                     minDuration?: string;
                     /** @description A query in TraceQL. */
                     q?: string;
-                    /** @description Maximum number of spans shown of each trace. */
+                    /** @description Maximum number of spans returned per trace. */
                     spss?: string;
                     /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
                     start?: string;
-                    /** @description Pairs in logfmt. Some span of the trace must contain each value, in any case. */
+                    /** @description Pairs in logfmt. Some span of the trace must contain each value (case-insensitive). */
                     tags?: string;
                 };
                 header?: never;
@@ -10170,11 +10267,11 @@ export interface paths {
                     end?: string;
                     /** @description Maximum number of values, or of names in each scope. */
                     limit?: string;
-                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
                     q?: string;
                     /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
                     scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
                     start?: string;
                 };
                 header?: never;
@@ -10225,11 +10322,11 @@ export interface paths {
                     end?: string;
                     /** @description Maximum number of values, or of names in each scope. */
                     limit?: string;
-                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
                     q?: string;
                     /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
                     scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
                     start?: string;
                 };
                 header?: never;
@@ -10271,7 +10368,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo: the version whose API is answered */
+        /** Tempo: the version of this API */
         get: {
             parameters: {
                 query?: never;
@@ -10325,7 +10422,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Its spans. As protobuf, when `Accept` asks for it. */
+                /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -10360,18 +10457,18 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo v2: the values of a name of TraceQL */
+        /** Tempo v2: the values of a TraceQL attribute */
         get: {
             parameters: {
                 query?: {
                     end?: string;
                     /** @description Maximum number of values, or of names in each scope. */
                     limit?: string;
-                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
                     q?: string;
                     /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
                     scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
                     start?: string;
                 };
                 header?: never;
@@ -10422,11 +10519,11 @@ export interface paths {
                     end?: string;
                     /** @description Maximum number of values, or of names in each scope. */
                     limit?: string;
-                    /** @description One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
                     q?: string;
                     /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
                     scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours count. */
+                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
                     start?: string;
                 };
                 header?: never;
@@ -10480,18 +10577,18 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description Its spans. As protobuf, when `Accept` asks for it. */
+                /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
                 200: {
                     headers: {
                         [name: string]: unknown;
                     };
                     content: {
                         "application/json": {
-                            /** @description Why they are missing. */
+                            /** @description Why spans are missing. */
                             message?: string | null;
                             /** @description `PARTIAL` when spans are missing. */
                             status?: string | null;
-                            /** @description It has OTLP's `resourceSpans`, with ids in base64. */
+                            /** @description Contains OTLP's `resourceSpans`, with ids in base64. */
                             trace: unknown;
                         };
                         "application/protobuf": string;
@@ -10534,7 +10631,7 @@ export interface components {
             };
             /** Format: uint64 */
             received: number;
-            /** @description Requests that were refused whole, by reason. Their senders still have them. */
+            /** @description Refused requests, by reason. The senders still have the data. */
             refused: {
                 [key: string]: components["schemas"]["RefusedCount"];
             };
@@ -10543,7 +10640,7 @@ export interface components {
             };
             /**
              * Format: uint64
-             * @description Requests that came again and were stored once.
+             * @description Duplicate requests, which were stored only once.
              */
             retries: number;
             /** @description `logs`, `spans` or `metrics`. */
@@ -10586,7 +10683,7 @@ export interface components {
             lost_objects: number;
             /**
              * Format: date-time
-             * @description What the collector acknowledged from this time on may be lost. Null when nothing is.
+             * @description Data that the collector acknowledged from this time on may be lost. Null if nothing was lost.
              */
             lost_since: string | null;
             /** Format: uint64 */
@@ -10622,22 +10719,22 @@ export interface components {
         AlertReceiver: {
             /**
              * Format: uint64
-             * @description Not queued because too many others were waiting.
+             * @description Alerts dropped because the queue was full.
              */
             dropped: number;
             /**
              * Format: uint64
-             * @description Refused alerts that were removed for their age or their memory.
+             * @description Refused alerts that were removed by the age or memory limit.
              */
             expired: number;
-            /** @description Whether the last message could not be delivered, and is tried again. */
+            /** @description Whether the last message could not be delivered, and is being retried. */
             failing: boolean;
             /**
              * Format: uint64
              * @description Refused alerts that are kept now.
              */
             kept: number;
-            /** @description The newest 100 of them. */
+            /** @description The 100 most recent refused alerts. */
             kept_alerts: components["schemas"]["RefusedAlert"][];
             /** @description The last message that failed or was refused, even if later ones were delivered. */
             last_failure: components["schemas"]["ReceiverFailure"] | null;
@@ -10647,7 +10744,7 @@ export interface components {
             refused: number;
             /**
              * Format: uint64
-             * @description Since the start of the process, like `refused`, `dropped` and `expired`.
+             * @description Alerts sent since start-up. `refused`, `dropped` and `expired` cover the same period.
              */
             sent: number;
             /**
@@ -10660,14 +10757,14 @@ export interface components {
             receivers: components["schemas"]["AlertReceiver"][];
         };
         Alerting: {
-            /** @description Firing, then pending, then silenced; each the oldest first. */
+            /** @description Firing, then pending, then silenced alerts; oldest first within each state. */
             alerts: components["schemas"]["ShownAlert"][];
             /** @description The name under which the caller's silences are saved; `null` if it has no credentials. */
             caller: string | null;
             counts: components["schemas"]["AlertingCounts"];
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
-            /** @description Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do. */
+            /** @description Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy. */
             problems: string[];
             receivers: components["schemas"]["ReceiverHealth"][];
             /** @description Alerting rules, and recording rules that fail. */
@@ -10706,7 +10803,7 @@ export interface components {
             records: number;
         };
         BridgeList: {
-            /** @description Their names; `local` is the one in this process. */
+            /** @description The bridge names; `local` is the one in this process. */
             bridges: string[];
         };
         BuildInfo: {
@@ -10719,7 +10816,7 @@ export interface components {
             /** @description The version of Prometheus whose API this is. */
             version: string;
         };
-        /** @description Bytes read from files for this answer. Cached data is not read again. */
+        /** @description Bytes read from files for this response. Cached data is not read again. */
         BytesRead: {
             /** Format: uint64 */
             index: number;
@@ -10745,7 +10842,7 @@ export interface components {
             /** Format: date-time */
             pending_at: string;
             summary: string;
-            /** @description When it fired, or else when it became pending; like `summary`. */
+            /** @description The value when the alert fired, or else when it became pending. The same applies to `summary`. */
             value: string;
         };
         CheckedRule: {
@@ -10771,7 +10868,7 @@ export interface components {
             only_pending: number;
             /**
              * Format: double
-             * @description More than the interval if evaluations were left out.
+             * @description Greater than the interval if evaluations were skipped.
              */
             step_seconds: number;
             /** @description Up to five selectors that matched no series in the whole range. */
@@ -10787,14 +10884,14 @@ export interface components {
             offset_nano: number;
             service: string;
         };
-        /** @description The figures are those of all tenants with scope admin, otherwise of the caller's logs and spans. */
+        /** @description With the admin scope, the totals cover all tenants; otherwise only the caller's logs and spans. */
         Collector: {
             /**
              * Format: uint64
-             * @description Of the files of its parts.
+             * @description The total size of its parts.
              */
             bytes: number;
-            /** @description Answers lack some of its data. */
+            /** @description Query results are missing some of its data. */
             is_missing: boolean;
             is_self: boolean;
             /**
@@ -10805,18 +10902,18 @@ export interface components {
             name: string;
             /** Format: uint64 */
             parts: number;
-            /** @description Why it is behind or incomplete. Only with scope admin. */
+            /** @description Why it is behind or incomplete. Requires the admin scope. */
             problem?: string;
             /**
              * Format: uint64
              * @description Log records and spans, including those that are not in parts yet.
              */
             records: number;
-            /** @description Those of `logs`, `spans` and `metrics` of which it has data for the caller's tenant. */
+            /** @description The signals (`logs`, `spans`, `metrics`) for which it has data in the caller's tenant. */
             signals: string[];
             /**
-             * @description `stopped`: it has stopped cleanly. `silent`: it has ceased to write without that. `behind`: this process has not caught up
-             *     with it, or cannot read the bucket. `incomplete`: some of its earlier data is not in the bucket, or cannot be read.
+             * @description `stopped`: shut down cleanly. `silent`: stopped writing without a clean shutdown. `behind`: this process has not caught
+             *     up with it, or cannot read the bucket. `incomplete`: some of its earlier data is missing from the bucket, or unreadable.
              * @enum {string}
              */
             state: "live" | "stopped" | "silent" | "behind" | "incomplete";
@@ -10832,17 +10929,17 @@ export interface components {
         Compared: {
             /** @description Fields without a difference, each with its most frequent value. */
             alike: components["schemas"]["FieldCondition"][];
-            /** @description The records that the other counts refer to: all of a small side, else a sample that is even over time. */
+            /** @description The records that the other counts refer to. A large side is sampled evenly over time. */
             compared: components["schemas"]["SideCounts"];
             cut_short: components["schemas"]["CutShortReason"];
-            /** @description The clearest first; those with `explained_by` last. */
+            /** @description Most significant first; entries with `explained_by` come last. */
             differences: components["schemas"]["FieldCondition"][];
             explain?: components["schemas"]["Explanation"];
             /** @description The records have more fields than the 2,000 that were compared. */
             has_more_fields: boolean;
             /** @description How many traces those records belong to; a record without a trace counts as one. */
             independent: components["schemas"]["SideCounts"];
-            /** @description A side has too few independent records for any difference to count. */
+            /** @description One side has too few independent records for a significant difference. */
             is_too_few: boolean;
             /**
              * @description Set when the selection is largely one operation (for logs: one service) and the others are not. Add its `q` to compare like
@@ -10866,7 +10963,7 @@ export interface components {
             totals: components["schemas"]["FieldTotals"];
             /** @description Null for logs. */
             traces: components["schemas"]["TraceComparison"] | null;
-            /** @description Fields whose values hardly repeat, such as ids. */
+            /** @description High-cardinality fields, such as IDs. */
             unique: string[];
             /** @description With `is_too_few`, instead of the other lists: the values that the whole selection has, the rarest first. */
             untested: components["schemas"]["FieldCondition"][];
@@ -10894,7 +10991,7 @@ export interface components {
             q: string | null;
         };
         /**
-         * @description Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
+         * @description Why the result is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
          *     gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
          *     anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
          * @enum {string|null}
@@ -10932,14 +11029,14 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
-        /** @description What became of an alert at one receiver. */
+        /** @description The delivery status of an alert at one receiver. */
         Delivery: {
             /** @description Why it is failing or was refused; only for callers with the scope `admin`. */
             reason: string | null;
             receiver: string;
             /**
              * Format: double
-             * @description Since the receiver first accepted it in this run of the process.
+             * @description Seconds since the receiver first accepted the alert. Reset by a restart.
              */
             sent_seconds_ago: number | null;
             /**
@@ -10985,20 +11082,20 @@ export interface components {
             warnings?: string[];
         };
         Diff: {
-            /** @description The worst first. */
+            /** @description Worst first. */
             changes: components["schemas"]["GateChange"][];
-            /** @description Further changes were left out. */
+            /** @description More changes exist than are listed. */
             has_more: boolean;
         };
-        /** @description Which pages Logs Drilldown can show, and how much it may ask for. */
+        /** @description The features and limits that are available to Logs Drilldown. */
         DrilldownSettings: {
-            /** @description Under the names of Loki's settings. */
+            /** @description The limits, named as in Loki's configuration. */
             limits: unknown;
             pattern_ingester_enabled: boolean;
             version: string;
         };
         DurationBucket: {
-            /** @description The spans of each class. */
+            /** @description The span count of each duration class. */
             counts: number[];
             /** Format: date-time */
             start: string;
@@ -11012,15 +11109,15 @@ export interface components {
         ErrorDetails: {
             /** @description The kind of error, such as `invalid`, `not_found` or `overloaded`. */
             class: string;
-            /** @description The exact reason, as a stable name for programs. It equals `class` when there is no more specific one. */
+            /** @description A stable, machine-readable error code. Equals `class` when there is no more specific code. */
             code: string;
-            /** @description The reason, for people. */
+            /** @description A human-readable description. */
             message: string;
-            /** @description The parameter that is wrong. */
+            /** @description The invalid parameter. */
             parameter?: string;
-            /** @description The part of the query that is wrong. */
+            /** @description The invalid part of the query. */
             span?: components["schemas"]["QuerySpan"];
-            /** @description What may have been meant. */
+            /** @description A suggested correction. */
             suggestion?: string;
         };
         Exemplar: {
@@ -11050,11 +11147,11 @@ export interface components {
             /** @description All such spans before it, from the start of `compared_with`: the baseline. */
             before: components["schemas"]["FaultFigures"];
             /**
-             * @description The caller, if the fault is about calls that no span of the service answers. `operations`, `during`, `before` and `q`
+             * @description The caller, if the fault is about calls for which the service has no span. `operations`, `during`, `before` and `q`
              *     then refer to the caller's spans.
              */
             caller: components["schemas"]["FaultCaller"] | null;
-            /** @description What the service calls there, if the callee has no span that tells more. */
+            /** @description The dependency that the service calls, if that dependency has no span with more detail. */
             calls: components["schemas"]["Callee"] | null;
             /** @description All such spans since the fault started. */
             during: components["schemas"]["FaultFigures"];
@@ -11063,10 +11160,7 @@ export interface components {
              * @description The number of separate bursts; 1 if the fault had no pause.
              */
             episodes: number;
-            /**
-             * @description Names the fault by its kind and place, so that it can be recognised in the answer for another range. Faults of one
-             *     place at different times have the same id.
-             */
+            /** @description Identifies the fault by kind and location. The ID is stable across time ranges, and a recurrence has the same ID. */
             id: string;
             /** @enum {string} */
             kind: "failure" | "delay";
@@ -11077,7 +11171,7 @@ export interface components {
             only: components["schemas"]["FaultValue"] | null;
             /** @description The names of the spans. */
             operations: string[];
-            /** @description Services that failed or waited because of it, nearest first. */
+            /** @description Other services that failed or slowed down as a result, nearest first. */
             passed_on_by: string[];
             /** @description The query for the affected spans. */
             q: string;
@@ -11094,7 +11188,7 @@ export interface components {
             since: string;
             /**
              * Format: int64
-             * @description The duration from which a span counts as slow; null for a fault of failures alone.
+             * @description The threshold for slow spans; null if the fault has only errors.
              */
             slow_from_nano: number | null;
             /**
@@ -11142,7 +11236,7 @@ export interface components {
              * @enum {string|null}
              */
             explained_by: "failure" | "operation" | null;
-            /** @description As a query names it. */
+            /** @description The field name in query syntax. */
             field: string;
             /** @description The query for everything else. */
             not_q: string;
@@ -11162,7 +11256,7 @@ export interface components {
             unique: number;
         };
         FieldUsage: {
-            /** @description As a query names it: an attribute by its key, a part of a structured body as `body.name`. */
+            /** @description The name in query syntax: an attribute's key, or `body.name` for a field of a structured body. */
             name: string;
             /**
              * Format: uint64
@@ -11228,9 +11322,9 @@ export interface components {
             compared_with: components["schemas"]["Range"];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
-            /** @description Work that fails or is slow, at the place where the problem starts. */
+            /** @description Failures and slowdowns, each attributed to the service where it originates. */
             faults: components["schemas"]["Fault"][];
-            /** @description Some kind may have more findings than `limit`. */
+            /** @description There may be more than `limit` findings of some kind. */
             has_more: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
@@ -11247,7 +11341,7 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
-        /** @description A time during which an alert fired. */
+        /** @description A period during which an alert fired. */
         FiredAlert: {
             /** @description Its labels; `alertname` is the name of its rule. */
             labels: {
@@ -11270,13 +11364,13 @@ export interface components {
              * @description Refused requests that are kept now.
              */
             kept: number;
-            /** @description The newest 100 of them. */
+            /** @description The 100 most recent refused alerts. */
             kept_requests: components["schemas"]["KeptRequest"][];
             /** Format: uint64 */
             refused: number;
             /**
              * Format: uint64
-             * @description Since the start of the process, like `refused`, `skipped` and `expired`.
+             * @description Requests sent since start-up. `refused`, `skipped` and `expired` cover the same period.
              */
             sent: number;
             /** @enum {string} */
@@ -11291,7 +11385,7 @@ export interface components {
              * @description Requests that are not sent yet.
              */
             waiting: number;
-            /** @description Why the last attempt must be repeated. */
+            /** @description Why the last attempt failed. */
             waiting_for: string | null;
         };
         ForwardStatus: {
@@ -11301,18 +11395,18 @@ export interface components {
         Gate: {
             /**
              * Format: date-time
-             * @description The moment of the judgement.
+             * @description The evaluation time.
              */
             at: string;
-            /** @description The worst first. */
+            /** @description Worst first. */
             changes: components["schemas"]["GateChange"][];
             /** @description Null if there was nothing to compare. */
             compared: components["schemas"]["GateSides"] | null;
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
-            /** @description Further changes were left out. */
+            /** @description More changes exist than are listed. */
             has_more: boolean;
-            /** @description It is clearly worse, or the time of `for` has passed. */
+            /** @description True once the version is clearly worse, or the `for` period has elapsed. */
             is_final: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
@@ -11328,7 +11422,7 @@ export interface components {
             scanned: number;
             /**
              * Format: date-time
-             * @description The parameter `since` as an absolute time, for asking again.
+             * @description The `since` parameter as an absolute time, for polling.
              */
             since: string | null;
             /** @description The verdict as a sentence. */
@@ -11340,7 +11434,7 @@ export interface components {
         };
         GateChange: {
             /**
-             * @description `unclear`: the evidence is weak, or a callee may be the cause. `elsewhere`: the trouble hits others too.
+             * @description `unclear`: the evidence is weak, or a callee may be the cause. `elsewhere`: others have the same problem.
              * @enum {string}
              */
             effect: "worse" | "unclear" | "elsewhere" | "neutral" | "better";
@@ -11384,7 +11478,7 @@ export interface components {
             old: components["schemas"]["GateSide"];
             /**
              * Format: date-time
-             * @description When the new version came.
+             * @description When the new version first appeared.
              */
             since: string;
         };
@@ -11475,9 +11569,9 @@ export interface components {
             count: string;
             sum: string;
         };
-        /** @description What an incident file says about itself. */
+        /** @description The metadata of an incident file. */
         IncidentSummary: {
-            /** @description What happened, in the words of the person who saved it. */
+            /** @description The description given when the file was saved. */
             about: string;
             /** @description The alerts that fired in the range, earliest first. */
             alerts: components["schemas"]["FiredAlert"][];
@@ -11494,12 +11588,12 @@ export interface components {
             masked: components["schemas"]["MaskedCount"][];
             /**
              * Format: uint64
-             * @description Their samples.
+             * @description Metric samples.
              */
             samples: number;
             /**
              * Format: uint64
-             * @description Series of metrics.
+             * @description Metric series.
              */
             series: number;
             /**
@@ -11514,20 +11608,20 @@ export interface components {
             /** @description The version of Outrigger that wrote it. */
             written_by: string;
         };
-        /** @description What came in and where it is: received = stored + rejected + dropped + in_flight in every account. */
+        /** @description Ingestion totals. In every account, received = stored + rejected + dropped + in_flight. */
         Ingest: {
             accounts: components["schemas"]["Account"][];
             parts: components["schemas"]["PartsState"];
             replay: components["schemas"]["Replay"];
             /**
-             * @description For `logs`, `spans` and `metrics`: the rules in their order, and the default last. Without scope admin, those of the
+             * @description For `logs`, `spans` and `metrics`: the rules in order, then the default. Without the admin scope, only the rules for the
              *     caller's tenant.
              */
             retention: {
                 [key: string]: components["schemas"]["Retention"][];
             };
             spans: components["schemas"]["SignalStorage"];
-            /** @description Only with scope admin. */
+            /** @description Requires the admin scope. */
             wal?: components["schemas"]["WalState"];
         };
         /** @description A series with either `value` or `histogram`. */
@@ -11619,7 +11713,7 @@ export interface components {
         JourneyProxy: {
             /**
              * Format: int64
-             * @description The part of the step's own time that passed in the proxy and on the network behind it.
+             * @description The part of the step's self time spent in the proxy and the network behind it.
              */
             own_nano: number;
             /**
@@ -11629,7 +11723,7 @@ export interface components {
             refused?: "circuit_breaker" | "rate_limit" | "unauthorised" | "no_healthy_host" | "no_route";
             /**
              * Format: uint32
-             * @description Attempts that it repeated.
+             * @description The number of retries.
              */
             retries: number;
         };
@@ -11665,10 +11759,10 @@ export interface components {
             name: string;
             /**
              * Format: int64
-             * @description The part of its duration in which it waited for no other step.
+             * @description Self time: the duration, excluding time spent waiting for other steps.
              */
             own_nano: number;
-            /** @description What its sidecar did, or the gateway that it is. */
+            /** @description Figures from the step's sidecar, or from the step itself if it is a gateway. */
             proxy?: components["schemas"]["JourneyProxy"];
             /**
              * Format: double
@@ -11716,7 +11810,7 @@ export interface components {
             time: string;
         };
         LoginPage: {
-            /** @description Where the browser goes next. */
+            /** @description The URL to redirect to. */
             url: string;
         };
         LokiBuildInfo: {
@@ -11733,7 +11827,7 @@ export interface components {
                 number
             ][];
         };
-        /** @description The answer to `query_range`. */
+        /** @description The response to `query_range`. */
         LokiRangeResult: components["schemas"]["LokiStreams"] | components["schemas"]["QueryResult"];
         LokiStats: {
             /** Format: uint64 */
@@ -11798,7 +11892,7 @@ export interface components {
         MaskedCount: {
             /**
              * Format: uint64
-             * @description The places that it masked in logs, spans and metrics.
+             * @description The number of values masked in logs, spans and metrics.
              */
             count: number;
             /** @description `preset`, `field`, or `values` for the values of those fields in other places. */
@@ -11813,24 +11907,24 @@ export interface components {
         };
         /** @description Data of another collector that has not reached this one. */
         MissingCollector: {
-            /** @description Its name; null when the bucket has not said which collectors there are. */
+            /** @description The collector's name; null if the list of collectors could not be read from the bucket. */
             collector: string | null;
             /**
              * Format: date-time
-             * @description What it received from this time on may be missing; null when all of its data may be.
+             * @description Data received from this time on may be missing; null if any of its data may be.
              */
             since: string | null;
         };
-        /** @description Something that has a name. */
+        /** @description A matching name. */
         NameHit: {
-            /** @description True when the name matches only if `q` has a typing error. */
+            /** @description True for a fuzzy match, which assumes a typo in `q`. */
             has_typo: boolean;
             /** @description The help text of a metric. */
             help: string | null;
             kind: components["schemas"]["NameHitKind"];
             /** @description The type of a metric, where it is known. */
             metric_type: string | null;
-            /** @description The name. That of a field is written as a query needs it. */
+            /** @description The name. Field names are in query syntax. */
             name: string;
             /** @description The service of an operation, the field of a value, or the bridge of a topic or namespace. */
             parent: string | null;
@@ -11854,7 +11948,7 @@ export interface components {
             /** @description `logs`, `spans` or `metrics`. */
             signal: string;
         };
-        /** @description The names that match, the best first. */
+        /** @description Matching names, best match first. */
         Names: {
             /** @description Why names may be missing; null when none are. */
             cut_short: components["schemas"]["NamesCutShort"] | null;
@@ -11986,7 +12080,7 @@ export interface components {
              */
             skipped_by_time: number;
         };
-        /** @description The parts on disk: of all tenants with scope admin, otherwise of the caller's. */
+        /** @description The parts on disk: for all tenants with the admin scope, otherwise for the caller's tenant. */
         PartsState: {
             /** Format: uint64 */
             bytes: number;
@@ -12031,7 +12125,7 @@ export interface components {
             /** @description The count in each bucket. */
             trend: number[];
         };
-        /** @description Patterns with their counts. Trends and records may be missing when the answer is cut short. */
+        /** @description Patterns with their counts. Trends and records may be missing when the response is cut short. */
         Patterns: {
             /** @description When each bucket starts, empty ones included. */
             bucket_starts: string[];
@@ -12061,28 +12155,28 @@ export interface components {
             /** @description Always `error`. */
             status: string;
         };
-        /** @description What the proxy of a service did, or the proxies between two services. */
+        /** @description Figures from a service's proxy, or from the proxies between two services. */
         ProxyLayer: {
             /** @description The service sends no spans itself, so all its figures come from its sidecar. */
             is_only_source: boolean;
             /**
              * Format: int64
-             * @description The time in the proxy: its span less the span that answers it, so between two services including the network.
-             *     Null without such a pair.
+             * @description The time in the proxy: its span's duration minus that of the upstream span. Between two services this includes the
+             *     network. Null without such a pair.
              */
             p50_nano: number | null;
             /** Format: int64 */
             p95_nano: number | null;
-            /** @description Requests that it answered itself. */
+            /** @description Requests that the proxy refused. */
             refused: components["schemas"]["ProxyRefusals"][];
             /**
              * Format: uint64
-             * @description Requests that it handled: to its service, and from it.
+             * @description Inbound and outbound requests that the proxy handled.
              */
             requests: number;
             /**
              * Format: uint64
-             * @description Repeated attempts.
+             * @description The number of retries.
              */
             retries: number;
         };
@@ -12274,13 +12368,13 @@ export interface components {
         };
         /** @description Refused requests that differ only in their time. */
         RefusedRequest: {
-            /** @description The address that they came from. */
+            /** @description The sender's address. */
             address: string;
             /** @description The sender's user agent. */
             agent: string;
             /** Format: date-time */
             first_time: string;
-            /** @description What the sender was told. */
+            /** @description The error message that the sender received. */
             message: string;
             /** @description Without the query string. */
             path: string;
@@ -12315,7 +12409,7 @@ export interface components {
             time: string;
             version: string;
         };
-        /** @description A further value that the sender gave for a key. An object can hold only the first. */
+        /** @description An additional value of a duplicate key. The attributes object has only the first value. */
         RepeatedAttribute: {
             key: string;
             value: components["schemas"]["AnyValue"];
@@ -12323,17 +12417,17 @@ export interface components {
         Replay: {
             /**
              * Format: uint64
-             * @description Entries to read in all. Only with scope admin.
+             * @description The total number of entries to replay. Requires the admin scope.
              */
             entries?: number;
             is_replaying: boolean;
             /**
              * Format: uint64
-             * @description Entries of the write-ahead log that were read since the start. Only with scope admin.
+             * @description Entries of the write-ahead log that were read since the start. Requires the admin scope.
              */
             replayed_entries?: number;
         };
-        /** @description How long the records are kept that meet all conditions. An empty list is no condition. */
+        /** @description The retention period of records that meet all conditions. An empty list matches everything. */
         Retention: {
             levels: string[];
             resource: {
@@ -12365,12 +12459,12 @@ export interface components {
             all: number;
             /**
              * Format: uint64
-             * @description Answered from counts made when they were written, without reading a record.
+             * @description Served from precomputed counts, without reading records.
              */
             counted_in_advance: number;
             /**
              * Format: uint64
-             * @description Not read because the answer was already full, or was cut short.
+             * @description Not read because the response was already full, or was cut short.
              */
             not_reached: number;
             /**
@@ -12447,7 +12541,7 @@ export interface components {
             lastEvaluation: string;
             /**
              * Format: uint
-             * @description Most series of a rule; 0 means no limit.
+             * @description Maximum number of series per rule; 0 means no limit.
              */
             limit: number;
             name: string;
@@ -12481,7 +12575,7 @@ export interface components {
              * @description Where to continue; `null` after the last rule.
              */
             next: number | null;
-            /** @description Mistakes and warnings in the files. A rule with a mistake is not run. */
+            /** @description Errors and warnings in the rule files. A rule with an error is not evaluated. */
             problems: string[];
             range: components["schemas"]["Range"];
             rules: components["schemas"]["CheckedRule"][];
@@ -12502,7 +12596,7 @@ export interface components {
             explain?: components["schemas"]["Explanation"];
             /**
              * Format: uint64
-             * @description Matches among the scanned records. The search stops when the answer is full, so there may be more.
+             * @description Matches among the scanned records. The search stops when the response is full, so there may be more.
              */
             matched: number;
             /** @description The collectors whose data may be missing. Absent when there are none. */
@@ -12528,13 +12622,13 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
-            /** @description One for each time. */
+            /** @description One value per timestamp. */
             values: (number | null)[];
         };
         SearchCurves: {
-            /** @description The first 20. */
+            /** @description The first 20 series. */
             lines: components["schemas"]["SearchCurve"][];
-            /** @description Seconds since 1970. */
+            /** @description Unix timestamps in seconds. */
             times: number[];
         };
         SelectedOperation: {
@@ -12599,7 +12693,7 @@ export interface components {
             /**
              * Format: uint64
              * @description Requests that did not fail and took about three times as long as the 99th percentile of their operation in the
-             *     calmest stretch of the range, and at least 10 ms.
+             *     fastest period of the range, and at least 10 ms.
              */
             slow: number;
             /** Format: date-time */
@@ -12690,18 +12784,18 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
-        /** @description Why a session is over. */
+        /** @description Why a session ended. */
         SessionEnding: "expired" | "signed_out" | "token_revoked" | "provider_ended" | "role_lost" | "unknown";
-        /** @description Who is signed in, or how to sign in. */
+        /** @description The current session and the available sign-in methods. */
         SessionState: {
-            /** @description Why the session of this request's cookie is over. */
+            /** @description Why the session of this request's cookie ended. */
             ended: components["schemas"]["SessionEnding"] | null;
             /** @description Why the last sign-in at the provider failed. It is reported once. */
             failure: components["schemas"]["SignInFailure"] | null;
             /** @description The name of the identity provider, if there is one. */
             provider: string | null;
             signed_in: components["schemas"]["SignedIn"] | null;
-            /** @description Whether a token can be typed to sign in. */
+            /** @description Whether sign-in with a token is available. */
             takes_tokens: boolean;
         };
         /** @description An attribute value that nearly all records of a finding share, while other records of the service have another. */
@@ -12729,13 +12823,13 @@ export interface components {
              * @description While it is pending: the earliest time at which it fires.
              */
             fires_at: string | null;
-            /** @description Its fingerprint at its receivers. */
+            /** @description The fingerprint that receivers see. */
             id: string;
-            /** @description As they are sent. */
+            /** @description The labels that are sent to receivers. */
             labels: {
                 [key: string]: string;
             };
-            /** @description The path of the page that shows its chart or its records. Only for the open alert, like `deliveries`. */
+            /** @description The web UI path of the alert's chart or records. Set only for the open alert, like `deliveries`. */
             link: string | null;
             name: string;
             /**
@@ -12743,9 +12837,9 @@ export interface components {
              * @description The `id` of its rule.
              */
             rule: number;
-            /** @description In place of `deliveries`: the other collector that sends this alert, and shows them. */
+            /** @description Set instead of `deliveries` when another collector sends this alert: that collector's name. */
             sent_by: string | null;
-            /** @description The id of the silence that keeps it quiet longest. */
+            /** @description The ID of the matching silence that expires last. */
             silence: string | null;
             /**
              * Format: date-time
@@ -12777,14 +12871,14 @@ export interface components {
             group: string;
             /**
              * Format: uint
-             * @description Valid within this answer.
+             * @description Valid within this response.
              */
             id: number;
             /** Format: double */
             interval_seconds: number;
             /** Format: double */
             keep_firing_seconds: number;
-            /** @description Not expanded, like `annotations`. */
+            /** @description Templates are not expanded, here or in `annotations`. */
             labels: {
                 [key: string]: string;
             };
@@ -12797,7 +12891,7 @@ export interface components {
             signal: "metrics" | "logs" | "spans";
             /**
              * Format: double
-             * @description Of a search.
+             * @description The window of a search rule.
              */
             window_seconds: number | null;
         };
@@ -12877,7 +12971,7 @@ export interface components {
             /** @enum {string} */
             role: "request" | "own" | "call" | "warning" | "error";
         };
-        /** @description Why a sign-in at the provider gave no session. */
+        /** @description Why a sign-in at the provider failed. */
         SignInFailure: {
             /** @constant */
             reason: "not_begun_here";
@@ -12886,11 +12980,11 @@ export interface components {
             /** @constant */
             reason: "provider";
         } | {
-            /** @description The groups that the provider named, as many as fit. */
+            /** @description The groups that the provider reported; the list may be truncated. */
             groups: string[];
             /**
              * Format: uint
-             * @description How many it named besides.
+             * @description The number of groups omitted from `groups`.
              */
             more_groups: number;
             name: string;
@@ -12901,13 +12995,13 @@ export interface components {
         SignalStorage: {
             parts: components["schemas"]["PartsState"];
         };
-        /** @description The holder of a session. */
+        /** @description The signed-in user. */
         SignedIn: {
             /** @description Whether every other tenant may be searched too, except `_self`. */
             any_tenant: boolean;
-            /** @description The name of the token, or the person's address or user name. */
+            /** @description The name of the token, or the user's email address or user name. */
             name: string;
-            /** @description The tenants that may be searched. The first is meant when a request names none. */
+            /** @description The tenants that may be searched. The first is the default. */
             tenants: string[];
         };
         Silence: {
@@ -12918,10 +13012,10 @@ export interface components {
             alerts: number;
             by: string;
             id: string;
-            /** @description The Alertmanager in which it was made, and in which it can be ended; `null` if it was made here. */
+            /** @description The Alertmanager that created the silence and can expire it; `null` if it was created here. */
             made_in: string | null;
             matchers: components["schemas"]["SilenceMatcher"][];
-            /** @description The Alertmanagers that are not known to have it yet. They are tried again every ten seconds. */
+            /** @description The Alertmanagers that have not confirmed the silence yet. They are retried every ten seconds. */
             missing_in: string[];
             reason: string;
             /** Format: date-time */
@@ -12935,10 +13029,10 @@ export interface components {
         SilenceList: {
             silences: components["schemas"]["Silence"][];
         };
-        /** @description A test of one label, as in Alertmanager's API. A missing label has an empty value. */
+        /** @description A label matcher, as in Alertmanager's API. A missing label has an empty value. */
         SilenceMatcher: {
             /**
-             * @description `false` inverts the test.
+             * @description `false` negates the matcher.
              * @default true
              */
             isEqual: boolean;
@@ -12984,7 +13078,7 @@ export interface components {
             dropped_events_count?: number;
             /** Format: uint32 */
             dropped_links_count?: number;
-            /** @description With a unit, as queries compare it. */
+            /** @description The duration with a unit, as written in queries. */
             duration: string;
             /** Format: int64 */
             duration_nano: number;
@@ -13024,7 +13118,7 @@ export interface components {
             status_message?: string;
             /**
              * Format: date-time
-             * @description When it started.
+             * @description The start time.
              */
             time: string;
             time_unix_nano: string;
@@ -13033,7 +13127,10 @@ export interface components {
             trace_state?: string;
         };
         SpanDurations: {
-            /** @description The shortest duration of each class, from the fastest class with spans to the slowest, and then the end of that one. */
+            /**
+             * @description The lower bound of each duration class, from the fastest non-empty class to the slowest, followed by the last upper
+             *     bound.
+             */
             bounds_nano: number[];
             /** @description In time order, without the empty ones. */
             buckets: components["schemas"]["DurationBucket"][];
@@ -13081,7 +13178,7 @@ export interface components {
             /** @description As in the journey of a trace. */
             kind: string;
             name: string;
-            /** @description The median of the time in which it did not wait for another step. */
+            /** @description The median self time, which excludes waiting for other steps. */
             own_nano: components["schemas"]["SideDurations"];
             /** @description A selected trace in which it takes that long. */
             trace_id: string;
@@ -13089,7 +13186,7 @@ export interface components {
             traces: components["schemas"]["SideCounts"];
             work: string;
         };
-        /** @description An answer is incomplete when its job is not completed. */
+        /** @description A result is incomplete when its job is not completed. */
         TempoProgress: {
             /** Format: uint32 */
             completedJobs: number;
@@ -13107,7 +13204,7 @@ export interface components {
             spanCount: number;
         };
         TempoSpan: {
-            /** @description Those that the query names, as in OTLP's JSON. */
+            /** @description The attributes used in the query, as in OTLP's JSON. */
             attributes: unknown[];
             durationNanos: string;
             name: string;
@@ -13164,9 +13261,9 @@ export interface components {
             differences: components["schemas"]["FieldCondition"][];
             /** @description The slowest, a typical and the newest of the compared spans of the selection. */
             examples: components["schemas"]["SelectedSpan"][];
-            /** @description Of the compared spans. */
+            /** @description The median duration of the compared spans. */
             median_nano: components["schemas"]["SideDurations"];
-            /** @description Where the time of the traces goes. */
+            /** @description The time breakdown of the traces. */
             steps: components["schemas"]["StepComparison"][];
         };
         TraceService: {
@@ -13260,7 +13357,7 @@ export interface components {
         };
     };
     responses: {
-        /** @description What is wrong, where, and what may have been meant. */
+        /** @description The error, its location, and a suggestion if there is one. */
         Error: {
             headers: {
                 [name: string]: unknown;

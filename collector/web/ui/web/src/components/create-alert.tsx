@@ -5,7 +5,7 @@ import { isFile } from '../frame/file';
 import { useLoad } from '../frame/load';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { said } from './error-messages';
+import { translated } from './error-messages';
 import { pipes } from './query-syntax';
 import './create-alert.css';
 
@@ -166,7 +166,7 @@ function Form({
           </p>
           {state instanceof ApiError && (
             <p class="whole error-text" role="alert">
-              <b>{state.isSilence ? text().silent : said(state.message)}</b>
+              <b>{state.isSilence ? text().silent : translated(state.message)}</b>
             </p>
           )}
           <button type="submit" class="act" disabled={state === 'saving'}>

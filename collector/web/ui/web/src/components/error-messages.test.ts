@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { setLanguage } from '../frame/texts';
-import { korean, said } from './error-messages';
+import { korean, translated } from './error-messages';
 
 test('a server message is translated, and keeps its variable parts', () => {
   const english = 'expected a condition after OR; quote it to search for the word';
@@ -12,21 +12,23 @@ test('a server message is translated, and keeps its variable parts', () => {
     '시간은 time>=-1h 또는 time:[-1h TO now]처럼 비교합니다',
   );
   setLanguage('ko');
-  expect(said(english)).toContain('뒤에 조건이 없습니다');
+  expect(translated(english)).toContain('뒤에 조건이 없습니다');
   setLanguage('en');
-  expect(said(english)).toBe(english);
+  expect(translated(english)).toBe(english);
 });
 
 test('the note about an unreachable collector follows the message', () => {
   setLanguage('ko');
   expect(
-    said('empty quotes; data from collector b since 2026-01-01T00:00:00Z and data from collector c may be missing'),
+    translated(
+      'empty quotes; data from collector b since 2026-01-01T00:00:00Z and data from collector c may be missing',
+    ),
   ).toBe('따옴표 안이 비어 있습니다. 컬렉터 b, c의 데이터가 빠져 있을 수 있습니다');
   setLanguage('en');
 });
 
 test('an untranslated message is shown unchanged', () => {
   setLanguage('ko');
-  expect(said('the moon is in the way')).toBe('the moon is in the way');
+  expect(translated('the moon is in the way')).toBe('the moon is in the way');
   setLanguage('en');
 });

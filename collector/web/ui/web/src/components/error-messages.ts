@@ -282,12 +282,12 @@ export function korean(message: string): string | null {
 }
 
 /** Returns a server message in the user's language. */
-export function said(message: string): string {
+export function translated(message: string): string {
   // The server adds this to "not found" while another collector is unreachable.
   const [, before, whose] = /^(.*?); (data from (?:collector|other collectors).*) may be missing$/.exec(message) ?? [];
   if (language.value === 'ko' && before && whose) {
     const names = [...whose.matchAll(/data from collector (\S+)/g)].map(([, name]) => name).join(', ');
-    return `${said(before)}. ${names ? `컬렉터 ${names}` : '다른 컬렉터'}의 데이터가 빠져 있을 수 있습니다`;
+    return `${translated(before)}. ${names ? `컬렉터 ${names}` : '다른 컬렉터'}의 데이터가 빠져 있을 수 있습니다`;
   }
   return (language.value === 'ko' && korean(message)) || message;
 }

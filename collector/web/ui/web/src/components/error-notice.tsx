@@ -3,7 +3,7 @@ import type { ApiError } from '../api/client';
 import { missing } from '../api/missing';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
-import { said } from './error-messages';
+import { translated } from './error-messages';
 
 const text = texts({
   en: {
@@ -45,7 +45,7 @@ const text = texts({
 export function ErrorNotice({ error, again }: { error: ApiError; again: () => void }) {
   return (
     <p class="remark" role="alert">
-      {error.isSilence ? text().silent : said(error.message)}{' '}
+      {error.isSilence ? text().silent : translated(error.message)}{' '}
       <button class="act" type="button" onClick={again}>
         {text().again}
       </button>

@@ -5,7 +5,7 @@ import { placeOfByte, type ApiError } from '../api/client';
 import { useKeys } from '../frame/keys';
 import { texts } from '../frame/texts';
 import type { Complete, Editor } from './query-editor';
-import { said } from './error-messages';
+import { translated } from './error-messages';
 
 const text = texts({
   en: { instead: 'Try:' },
@@ -134,7 +134,7 @@ export function QueryBox({
       </div>
       {queryError && (
         <p class="error-text" role="alert">
-          <b>{said(queryError.message)}</b>
+          <b>{translated(queryError.message)}</b>
           {suggestion && (
             <>
               {' '}

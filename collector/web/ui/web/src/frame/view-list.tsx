@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { pages } from '../pages';
 import { ErrorNotice } from '../components/error-notice';
-import { said } from '../components/error-messages';
+import { translated } from '../components/error-messages';
 import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';
@@ -68,7 +68,7 @@ export function ViewList() {
       setChanged(await make());
       return true;
     } catch (error) {
-      setProblem(error instanceof ApiError && error.status > 0 ? said(error.message) : text().silent);
+      setProblem(error instanceof ApiError && error.status > 0 ? translated(error.message) : text().silent);
       return false;
     }
   };

@@ -11,7 +11,7 @@ import { useTitle } from '../../frame/title';
 import { useAlertsKey } from '../../components/alerts';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
-import { said } from '../../components/error-messages';
+import { translated } from '../../components/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
 import { matchersText, type Alert, type Alerting, type Rule } from './calls';
@@ -96,7 +96,7 @@ export default function Alerts() {
           </div>
           {all.problems.map((problem) => (
             <p key={problem} class="error-text" role="alert">
-              <b>{said(problem)}</b>
+              <b>{translated(problem)}</b>
             </p>
           ))}
           {service && (

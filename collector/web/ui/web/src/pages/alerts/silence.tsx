@@ -4,7 +4,7 @@ import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { keep, kept } from '../../frame/kept';
 import { dateTime, zone } from '../../frame/time';
-import { said } from '../../components/error-messages';
+import { translated } from '../../components/error-messages';
 import { alter, nextMorning, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 
@@ -23,7 +23,7 @@ export function useChange() {
     failure: typeof state === 'object' && (
       <span class="error-text" role="alert">
         {' '}
-        <b>{said(state.message) || text().silent}</b>
+        <b>{translated(state.message) || text().silent}</b>
       </span>
     ),
   };

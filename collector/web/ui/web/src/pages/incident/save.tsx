@@ -4,7 +4,7 @@ import { address, ApiError, open } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
-import { said } from '../../components/error-messages';
+import { translated } from '../../components/error-messages';
 import '../../components/create-alert.css';
 
 const text = texts({
@@ -111,7 +111,7 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
             </>
           )}
           {state instanceof ApiError && (
-            <span class="wrong">{state.isSilence ? text().silent : said(state.message)}</span>
+            <span class="wrong">{state.isSilence ? text().silent : translated(state.message)}</span>
           )}
         </p>
         <button class="act" type="submit" disabled={state === 'saving'}>

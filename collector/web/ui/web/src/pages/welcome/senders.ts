@@ -72,7 +72,7 @@ node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
 export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
-opentelemetry-bootstrap --action=install
+pip install $(opentelemetry-bootstrap)
 opentelemetry-instrument python «server.py»`,
   },
   {
