@@ -163,7 +163,7 @@ impl StartFacts {
         rows.push(("memory", self.memory(), "memory.budget"));
         if let Some((bytes, when_full)) = self.embedded_cache.filter(|_| self.cache_proxy.is_some()) {
             let when_full = match when_full {
-                cache_proxy::WhenFull::Evict => "evict (lists last, job queues never)",
+                cache_proxy::WhenFull::Evict => "evict the least frequently used keys",
                 cache_proxy::WhenFull::Refuse => "refuse new data",
             };
             rows.push(("cache memory", format!("at most {}", basics::ByteSize(bytes).rounded()), "cache.memory"));

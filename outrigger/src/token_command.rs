@@ -9,7 +9,7 @@ use service::auth::{NewToken, TokenRequest, new_token};
 use std::fs::{self, File};
 use std::io::{IsTerminal, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// What the token is for.
 #[derive(Debug, Args)]
@@ -23,16 +23,35 @@ pub(crate) struct NewTokenArgs {
     /// Comma-separated tenants that the token may access; the first is the default, and '*' allows every tenant
     #[arg(long = "tenant", value_delimiter = ',', default_value = "default")]
     tenants: Vec<String>,
+    /// Append the entry to this token file, creating it if needed, instead of printing the entry
+    #[arg(long, value_name = "FILE")]
+    add_to: Option<PathBuf>,
 }
 
 /// Makes a token. Standard output holds the token and nothing else, so that it can go to a file.
 pub(crate) fn run(args: NewTokenArgs) -> Result<(), Failure> {
+    let file = args.add_to.clone();
     let made = new_token(&request(args)?);
-    eprint!("{}", explanation(&made));
+    match file {
+        Some(path) => append(&path, &made)
+            .map_err(|error| Failure::invalid(format!("cannot add the token to {}: {error}", path.display())))?,
+        None => eprint!("{}", explanation(&made)),
+    }
     if std::io::stdout().is_terminal() {
         eprintln!("Your token (shown only once):");
     }
     crate::print(&format!("{}\n", made.token.expose()))
+}
+
+/// The key `tokens` may repeat in a token file, so the existing entries stay as they were written.
+fn append(path: &Path, made: &NewToken) -> std::io::Result<()> {
+    let mut file = File::options().read(true).append(true).create(true).mode(0o644).open(path)?;
+    let name_line = made.entry.lines().next();
+    if std::io::read_to_string(&file)?.lines().any(|line| Some(line) == name_line) {
+        return Err(std::io::Error::other("a token with this name already exists; choose another name"));
+    }
+    file.write_all(format!("\ntokens:\n{}", made.entry).as_bytes())?;
+    file.sync_all()
 }
 
 /// Creates a token file with one token that may do everything, and prints that token.
@@ -53,7 +72,7 @@ pub(crate) fn create_file(path: &Path) -> Result<(), Failure> {
 }
 
 fn request(args: NewTokenArgs) -> Result<TokenRequest, Failure> {
-    let NewTokenArgs { name, scopes, tenants } = args;
+    let NewTokenArgs { name, scopes, tenants, .. } = args;
     if name.is_empty() || name.chars().count() > 64 || name.chars().any(service::escape::is_dangerous) {
         return Err(Failure::usage("a token name must be 1 to 64 characters long, without control characters".into()));
     }

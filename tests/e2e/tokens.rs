@@ -57,6 +57,30 @@ fn ask(at: std::net::SocketAddr, method: &str, path: &str, token: Option<&Token>
 }
 
 #[test]
+fn added_tokens_work_and_the_commands_name_refused_senders_and_missing_scopes() {
+    let dir = tempfile::tempdir().unwrap();
+    let run = |line: &str| {
+        let output = Command::new(binary_path()).args(line.split(' ')).current_dir(dir.path()).output().unwrap();
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    run("token new shop --add-to tokens.yaml");
+    fs::write(dir.path().join("token"), run("token new kim --scope query,admin --add-to tokens.yaml")).unwrap();
+    assert!(run("token new kim --add-to tokens.yaml").contains("already exists"));
+    let mut plan = ProcessPlan::in_dir(dir.path());
+    plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", dir.path().join("tokens.yaml").display());
+    let process = start_ready(&plan);
+    assert_eq!(send(&process, None, &[]).status, 401);
+    for (line, wanted) in [
+        ("doctor --token-file token", "to /v1/logs refused: a token is required"),
+        ("delete logs x --yes", "--scope admin"),
+        ("backup", "'data backup'"),
+    ] {
+        let printed = run(&format!("{line} --url http://{}", process.web));
+        assert!(printed.contains(wanted), "{line}: {printed}");
+    }
+}
+
+#[test]
 fn a_token_opens_what_its_scope_and_tenant_say_and_is_replaced_without_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("tokens.yaml");

@@ -4,7 +4,8 @@ use crate::failure::Failure;
 use crate::{release, stage};
 
 /// The site, and the pages that are read in the repository.
-const CHECKED: &[&str] = &["target/book/**/*.html", "*.md", "docs/*.md", "kubernetes/*.md", "dashboards/*.md", "examples/*/*.md"];
+const CHECKED: &[&str] =
+    &["target/book/**/*.html", "*.md", "docs/*.md", "kubernetes/*.md", "dashboards/*.md", "examples/*/*.md"];
 
 /// Builds the site. Fails on a link to a missing file or heading; links to other sites are not followed.
 pub(crate) fn build() -> Result<(), Failure> {

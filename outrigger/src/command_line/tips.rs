@@ -24,6 +24,9 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
                  after it: see outrigger {command} --help"
             );
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
+        } else if ["backup", "restore"].contains(&command.as_str()) {
+            let similar = ContextValue::String(format!("data {command}"));
+            error.insert(ContextKind::SuggestedSubcommand, similar);
         }
         return error;
     }

@@ -77,7 +77,7 @@ collector:
         &[
             "outrigger.yaml:1:11: data_dir: ",
             "outrigger.yaml:2:11: memory.budget: 1MiB is too small; allowed: at least 64MiB",
-            "outrigger.yaml:3:1: colector: unknown key, did you mean `collector`?; allowed: cache, collector, ",
+            "outrigger.yaml:3:1: colector: unknown key (did you mean `collector`?); allowed: cache, collector, ",
             "outrigger.yaml:4:28: telemetry.log.level: \"loud\" is not one of the allowed values; allowed: error, warn, info",
             "outrigger.yaml:6:3: security.token_file: cannot read /does/not/exist: ",
             "outrigger.yaml:7:21: security.allowed_origins[0]: \"grafana\" is not a valid origin; allowed: https://host",

@@ -110,6 +110,12 @@ fn refuse_among_data(to: &Path, data_dir: &Path) -> Result<(), Failure> {
 }
 
 fn refuse_used(to: &Path) -> Result<(), Failure> {
+    if to.extension().is_some_and(|extension| extension == "tar") {
+        let to = to.display();
+        return Err(Failure::usage(format!(
+            "{to} would be a directory; for an archive, run `outrigger data backup - > {to}`"
+        )));
+    }
     match fs::read_dir(to) {
         Ok(mut entries) => match entries.next() {
             None => Ok(()),

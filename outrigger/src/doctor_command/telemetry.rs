@@ -7,8 +7,9 @@ use crate::logs_command::view::escaped;
 use crate::plural::counted;
 use crate::traces_command::{get, list};
 use api_types::completeness::MISSING;
-use api_types::ingestion::{Advice, AdviceList, IngestPage};
+use api_types::ingestion::{Advice, AdviceList, IngestPage, RefusedRequest, RefusedRequests};
 use api_types::search::QueryTable;
+use basics::Clock;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -28,6 +29,7 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     let spans = counts(connection, "/api/v1/spans/query", since).await.unwrap_or_default();
     let mut found = advice(connection, since).await;
     found.extend(overflow(connection).await);
+    found.extend(refusals(connection, since).await);
     found.extend(ledger(connection).await);
     found.extend(stalls(connection, since).await);
     if all.is_empty() && spans.is_empty() {
@@ -115,6 +117,26 @@ fn stall(series: &Value, since: &str) -> Finding {
         "give the process more CPUs, or reduce other load; on an idle machine this is a bug: please report it \
          with the `event loop stalled` records of tenant _self and the records around them",
     )
+}
+
+/// Reports senders whose requests were refused in the time range.
+async fn refusals(connection: &Connection, since: &str) -> Vec<Finding> {
+    let response = get(connection, "/api/v1/ingest/refused", &[], "").await.and_then(decode);
+    let (Ok(RefusedRequests { refused }), Ok(since)) = (response, basics::quantity::parse_duration(since)) else {
+        return Vec::new();
+    };
+    let start = service::SystemClock::new().now().saturating_sub(since);
+    let finding = |one: &RefusedRequest<'_>| {
+        let what = format!(
+            "{} from {} to {} refused: {}",
+            counted(one.requests, "request"),
+            one.address,
+            one.path,
+            one.message
+        );
+        Finding::warn(escaped(&what), escaped(&one.remedy))
+    };
+    refused.iter().filter(|one| one.time.timestamp() >= start).map(finding).collect()
 }
 
 /// Reports what was rejected since the start.

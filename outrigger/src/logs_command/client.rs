@@ -93,7 +93,14 @@ impl ApiClient {
 
     /// A client of one path of the API.
     pub(crate) fn of(connection: &Connection, path: &str) -> Result<ApiClient, Failure> {
-        Ok(ApiClient { endpoint: Endpoint::new(&COLLECTOR, connection)?, path: path.to_owned() })
+        // Advice about a missing token names the scope that this path needs.
+        let kind = match path.rsplit('/').next() {
+            Some("adopt" | "backup" | "delete") => &ServiceKind { scopes: "admin", ..COLLECTOR },
+            Some("add" | "end") => &ServiceKind { scopes: "alerts", ..COLLECTOR },
+            Some("marks") => &ServiceKind { scopes: "ingest", ..COLLECTOR },
+            _ => &COLLECTOR,
+        };
+        Ok(ApiClient { endpoint: Endpoint::new(kind, connection)?, path: path.to_owned() })
     }
 
     pub(crate) async fn search(&self, call: &SearchCall<'_>) -> Result<Page, Failure> {

@@ -49,7 +49,7 @@ fn a_newcomer_reads_where_things_are_and_what_to_try() {
   data             /home/kim/outrigger-data                 data_dir
   memory           at most 11.6GiB, 50% of the machine      memory.budget
   cache memory     at most 2GiB                             cache.memory
-  when cache full  evict (lists last, job queues never)     cache.when_full
+  when cache full  evict the least frequently used keys     cache.when_full
   write-ahead log  at most 4GiB                             collector.wal.budget
   request size     at most 64MiB                            collector.otlp.request_size
   own logs         kept as tenant _self                     telemetry.self_logs

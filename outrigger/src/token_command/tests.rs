@@ -2,6 +2,7 @@ use super::*;
 
 fn args(name: &str, tenants: &[&str]) -> NewTokenArgs {
     NewTokenArgs {
+        add_to: None,
         name: name.to_owned(),
         scopes: vec![Scope::Ingest, Scope::Query],
         tenants: tenants.iter().map(|tenant| (*tenant).to_owned()).collect(),

@@ -88,6 +88,7 @@ mod suite_network {
             name,
             endpoint,
             protocol,
+            console,
             flask,
             tea,
             juice,
@@ -106,7 +107,7 @@ mod suite_network {
         save("app.py", &blocks(page, "python")[0]);
 
         let mut machines = Machines::new();
-        machines.exports = vec![enter, activate, name, endpoint, protocol];
+        machines.exports = vec![enter, activate, name, endpoint, protocol, console];
         let server = serve(&machines, A, &start);
         let _application = machines.start(A, &flask, "");
         machines.repeat(A, &tea, r#""price":4"#);

@@ -222,7 +222,7 @@ impl<'a> Walker<'a> {
         let names = || properties.into_iter().flatten().map(|(name, _)| name.as_str());
         let mut message = "unknown key".to_owned();
         if let Some(meant) = nearest(&entry.key, names()) {
-            message.push_str(&format!(", did you mean `{meant}`?"));
+            message.push_str(&format!(" (did you mean `{meant}`?)"));
         }
         let allowed: Vec<&str> = names().collect();
         self.errors.note(entry.key_at, path, message, allowed.join(", "));
@@ -236,7 +236,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         if words.contains(&text) {
             return Ok(Value::from(text));
         }
-        let meant = nearest(text, words.into_iter()).map(|word| format!(", did you mean `{word}`?"));
+        let meant = nearest(text, words.into_iter()).map(|word| format!(" (did you mean `{word}`?)"));
         return Err(format!("{text:?} is not one of the allowed values{}", meant.unwrap_or_default()));
     }
     if has_type(schema, "string") {

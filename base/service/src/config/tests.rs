@@ -201,9 +201,9 @@ fn twelve_planted_errors_are_reported_all_at_once() {
             "fsync: false\n",              // 12 no effect
         ),
         "1:11: data_dir: the value is empty; allowed: a non-empty string\n\
-         2:12: log_level: \"warning\" is not one of the allowed values, did you mean `warn`?; allowed: error, \
+         2:12: log_level: \"warning\" is not one of the allowed values (did you mean `warn`?); allowed: error, \
          warn, info\n\
-         4:3: http.listn: unknown key, did you mean `listen`?; allowed: compress, connections_max, idle, \
+         4:3: http.listn: unknown key (did you mean `listen`?); allowed: compress, connections_max, idle, \
          listen\n\
          5:20: http.connections_max: 0 is out of range; allowed: a whole number from 1 to 100000\n\
          6:9: http.idle: \"10 parsecs\" has the unknown unit \"parsecs\"; allowed: a duration such as 500ms, \

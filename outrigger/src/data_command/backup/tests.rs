@@ -42,6 +42,7 @@ fn files_that_never_change_get_a_second_name_and_all_others_are_copied() {
     assert_eq!(files::names(&to).unwrap(), ["logs", "metrics", "spans", "tenants"], "no lock, sessions or backups");
     assert!(refuse_used(&to).unwrap_err().message.contains("not empty"));
     assert!(refuse_used(&dir.path().join("new")).is_ok());
+    assert!(refuse_used(Path::new("new.tar")).unwrap_err().message.contains("backup - > new.tar"));
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn a_broken_or_missing_file_keeps_the_old_tokens_and_says_so_once() {
 
     file.write("tokens:\n  - name: gateway\n    hashs: []\n");
     let errors = tokens.reload_if_changed().unwrap_err().to_string();
-    assert!(errors.contains("tokens.yaml:3:5: tokens[0].hashs: unknown key, did you mean `hashes`?"), "{errors}");
+    assert!(errors.contains("tokens.yaml:3:5: tokens[0].hashs: unknown key (did you mean `hashes`?)"), "{errors}");
     assert!(is_known(&tokens, &token));
     assert!(!tokens.reload_if_changed().unwrap(), "told once");
 
