@@ -85,7 +85,7 @@ fn over_long_ids_are_dropped_and_their_records_kept() {
         r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{{"traceId":"{long}"}},{{"spanId":"{long}"}},{{}}]}}]}}]}}"#
     );
     let response = attack.http(JSON, "identity", json.into_bytes()).json();
-    assert!(response["partialSuccess"]["errorMessage"].to_string().contains("1 trace ids"), "{response}");
+    assert!(response["partialSuccess"]["errorMessage"].to_string().contains("them): 1; span ids"), "{response}");
     attack.runtime.block_on(async {
         assert_eq!(attack.collector.found("odd").await.len(), 5);
         let account = attack.collector.account().await;
