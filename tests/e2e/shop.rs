@@ -65,7 +65,7 @@ fn alarmed(process: &OutriggerProcess, name: &str, label: &str) -> BTreeSet<Stri
     firing.map(|alert| alert["labels"][label].as_str().unwrap().to_owned()).collect()
 }
 
-/// The kinds and names of the places of an order that came to its end.
+/// The kinds and names of the steps of a complete order. Each program exports its spans on its own schedule, so a trace can have its last step and still lack others.
 fn journey(process: &OutriggerProcess) -> Option<Vec<(String, String)>> {
     let query = percent_encoded("service:mailer name:\"send mail\"");
     let traces = ask(process, &format!("/api/v1/traces/search?q={query}&since=5m&limit=5"));
@@ -75,7 +75,9 @@ fn journey(process: &OutriggerProcess) -> Option<Vec<(String, String)>> {
         let steps = shown["traces"].as_array().unwrap().iter().flat_map(|trace| trace["steps"].as_array().unwrap());
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let steps: Vec<_> = steps.map(|step| (text(&step["kind"]), text(&step["name"]))).collect();
-        if ["gateway", "checkout", "stock", "mailer"].iter().all(|name| steps.iter().any(|(_, step)| step == name)) {
+        if ["gateway", "checkout", "stock", "mailer"].iter().all(|name| steps.iter().any(|(_, step)| step == name))
+            && ["cache", "queue"].iter().all(|kind| steps.iter().any(|(found, _)| found == kind))
+        {
             return Some(steps);
         }
     }
@@ -104,10 +106,7 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     }
 
     // From the gateway to the mail, through the cache and the queue.
-    let steps = eventually("an order has come to its end", || journey(&process));
-    for kind in ["cache", "queue"] {
-        assert!(steps.iter().any(|(found, _)| found == kind), "no {kind}: {steps:?}");
-    }
+    eventually("a trace has all four services, the cache and the queue", || journey(&process));
 
     // `stock` fails, and with it all that ask it. It is named, and they are not.
     shop.post(&format!("/stock/fault?seconds={FAULT_SECONDS}"), "");
