@@ -65,23 +65,19 @@ fn alarmed(process: &OutriggerProcess, name: &str, label: &str) -> BTreeSet<Stri
     firing.map(|alert| alert["labels"][label].as_str().unwrap().to_owned()).collect()
 }
 
-/// The kinds and names of the steps of a complete order. Each program exports its spans on its own schedule, so a trace can have its last step and still lack others.
-fn journey(process: &OutriggerProcess) -> Option<Vec<(String, String)>> {
+/// Whether each of `values` is the `field` of a step of the trace.
+fn has_steps(process: &OutriggerProcess, trace_id: &str, field: &str, values: &[&str]) -> bool {
+    let journey = ask(process, &format!("/api/v1/traces/{trace_id}/journey"));
+    let steps = journey["traces"].as_array().unwrap().iter().flat_map(|trace| trace["steps"].as_array().unwrap());
+    values.iter().all(|value| steps.clone().any(|step| step[field] == *value))
+}
+
+/// The trace ID of an order that went through all four services.
+fn finished_order(process: &OutriggerProcess) -> Option<String> {
     let query = percent_encoded("service:mailer name:\"send mail\"");
     let traces = ask(process, &format!("/api/v1/traces/search?q={query}&since=5m&limit=5"));
-    for trace in traces["traces"].as_array().unwrap() {
-        let id = trace["trace_id"].as_str().unwrap();
-        let shown = ask(process, &format!("/api/v1/traces/{id}/journey"));
-        let steps = shown["traces"].as_array().unwrap().iter().flat_map(|trace| trace["steps"].as_array().unwrap());
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let steps: Vec<_> = steps.map(|step| (text(&step["kind"]), text(&step["name"]))).collect();
-        if ["gateway", "checkout", "stock", "mailer"].iter().all(|name| steps.iter().any(|(_, step)| step == name))
-            && ["cache", "queue"].iter().all(|kind| steps.iter().any(|(found, _)| found == kind))
-        {
-            return Some(steps);
-        }
-    }
-    None
+    let mut ids = traces["traces"].as_array().unwrap().iter().map(|trace| trace["trace_id"].as_str().unwrap());
+    ids.find(|id| has_steps(process, id, "name", &["gateway", "checkout", "stock", "mailer"])).map(str::to_owned)
 }
 
 #[test]
@@ -106,7 +102,11 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     }
 
     // From the gateway to the mail, through the cache and the queue.
-    eventually("a trace has all four services, the cache and the queue", || journey(&process));
+    let trace_id = eventually("an order has finished", || finished_order(&process));
+    // Each program exports its spans on its own schedule.
+    eventually("its trace has the cache and the queue", || {
+        has_steps(&process, &trace_id, "kind", &["cache", "queue"]).then_some(())
+    });
 
     // `stock` fails, and with it all that ask it. It is named, and they are not.
     shop.post(&format!("/stock/fault?seconds={FAULT_SECONDS}"), "");
