@@ -20,6 +20,7 @@ pub(crate) struct OutageDetector {
     /// Messages that have failed since then and are not taken for bad, up to [`THROTTLE_MESSAGES`].
     failed_in_a_row: HashSet<u64>,
     outage_since: Option<Instant>,
+    last_outage_end: Option<Instant>,
 }
 
 impl OutageDetector {
@@ -30,7 +31,10 @@ impl OutageDetector {
         }
         self.failed_in_a_row.clear();
         self.success_count += 1;
-        (self.last_success, self.outage_since) = (Some(now), None);
+        self.last_success = Some(now);
+        if self.outage_since.take().is_some() {
+            self.last_outage_end = Some(now);
+        }
     }
 
     /// Notes the failure of a request that was sent at `sent`. Returns whether an outage begins with it.
@@ -55,10 +59,14 @@ impl OutageDetector {
         self.failing.remove(&sequence);
     }
 
-    /// How long a failed message waits; `None` outside an outage. The delay grows, so that ever more messages get a
-    /// turn: the failed ones may be bad after all.
-    pub(crate) fn delay(&self, now: Instant) -> Option<Duration> {
-        self.outage_since.map(|since| (now.duration_since(since) / 2).clamp(OUTAGE_DELAY_MIN, OUTAGE_DELAY_MAX))
+    /// How long a message waits whose request, sent at `sent`, has failed; `None` if no outage explains the failure.
+    /// The delay grows, so that ever more messages get a turn: the failed ones may be bad after all.
+    pub(crate) fn delay(&self, sent: Instant, now: Instant) -> Option<Duration> {
+        match self.outage_since {
+            Some(since) => Some((now.duration_since(since) / 2).clamp(OUTAGE_DELAY_MIN, OUTAGE_DELAY_MAX)),
+            // The success that ended the outage can overtake its last failures.
+            None => self.last_outage_end.is_some_and(|end| sent < end).then_some(OUTAGE_DELAY_MIN),
+        }
     }
 
     /// Tells whether so many messages have failed that the webhook should get only a few at a time.

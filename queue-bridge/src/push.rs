@@ -254,14 +254,14 @@ impl Push {
                 Action::Release
             }
         };
-        let mut action = self.excused(action);
+        let mut action = self.excused(action, sent);
         if matches!(action, Action::Reject { .. }) || (is_last && matches!(action, Action::Nack { .. })) {
             drop(slot);
             tokio::select! {
                 () = tokio::time::sleep(DEAD_LETTER_WAIT) => {}
                 () = self.state.waiters.stop.requested() => {}
             }
-            action = self.excused(action);
+            action = self.excused(action, sent);
             if !matches!(action, Action::Postpone { .. }) {
                 self.outage().forget(sequence);
             }
@@ -300,9 +300,9 @@ impl Push {
         }
     }
 
-    /// During an outage, replaces a failure with one that costs no attempt.
-    fn excused(&self, action: Action) -> Action {
-        match (action, self.outage().delay(Instant::now())) {
+    /// Replaces the failure of a request that met an outage with one that costs no attempt.
+    fn excused(&self, action: Action, sent: Instant) -> Action {
+        match (action, self.outage().delay(sent, Instant::now())) {
             (Action::Nack { delay: retry_after, error }, Some(delay)) => {
                 Action::Postpone { delay: delay.max(retry_after.unwrap_or_default()), error }
             }
