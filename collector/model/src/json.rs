@@ -46,6 +46,12 @@ pub fn elements<'t>(text: &'t str, show: &mut dyn FnMut(&'t str)) -> Option<()> 
     Some(())
 }
 
+/// True for a text that is exactly one value, as [`members`] could pass it on.
+pub fn is_value(text: &str) -> bool {
+    let mut walk = Walk { text, at: 0 };
+    walk.value().is_some() && walk.at == text.len()
+}
+
 /// The text between the quotes of a value that is a string, with its escapes.
 #[inline]
 pub fn string(value: &str) -> Option<&str> {

@@ -1,7 +1,7 @@
 //! LogQL over records: the lines of a log query, and the figures of a range aggregation.
 //!
 //! `logql` divides a query into a filter, which the scan applies as it does any other, and steps on the entry of each match.
-//! Records are only built for queries that have such steps.
+//! Records are only built for queries that have such steps, and only where the columns of shredded lines cannot decide them.
 //!
 //! Always true: a limit applies to the lines that pass every step, and a result that is cut short has no gaps.
 //!
@@ -9,6 +9,8 @@
 
 mod count;
 mod keys;
+mod label_columns;
+mod label_sources;
 mod windows;
 
 pub use count::{CountRequest, CountResult, count_lines};
@@ -23,7 +25,8 @@ use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window}
 use crate::search::{SearchResult, materialise};
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, RowFilter, RowValues, Stop};
-use logql::{Change, Entry, Plan, Step};
+use label_columns::{LabelColumns, Selected};
+use logql::{Change, Entry, Grouping, LabelSteps, Plan, Step};
 use model::{Field, Record, RecordPosition, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::BinaryHeap;
@@ -47,7 +50,11 @@ pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard
         return oldest_lines(snapshot, request, guard);
     }
     let scan = Scan::new(snapshot, &request.plan.filter, Window::of(request.range), guard)?;
-    let mut newest = NewestLines { steps: LineSteps::new(request.plan)?, newest: Newest::new(request.limit) };
+    let mut newest = NewestLines {
+        steps: LineSteps::new(request.plan)?,
+        columns: label_columns(request.plan, None)?,
+        newest: Newest::new(request.limit),
+    };
     let progress = scan.newest_first(&mut newest, guard);
     let (found, _memory) = newest.newest.into_sorted(progress.stopped_at());
     result_of(&scan, &found, progress.scanned, progress.stop, guard)
@@ -64,8 +71,14 @@ fn oldest_lines(
     for share in FORWARD_SHARES {
         let range = TimeRange { start, end: start.saturating_add(end.since(start) / share) };
         let scan = Scan::new(snapshot, &request.plan.filter, Window::of(range), guard)?;
-        let make =
-            || Ok(OldestLines { steps: LineSteps::new(request.plan)?, limit: request.limit, found: BinaryHeap::new() });
+        let make = || {
+            Ok(OldestLines {
+                steps: LineSteps::new(request.plan)?,
+                columns: label_columns(request.plan, None)?,
+                limit: request.limit,
+                found: BinaryHeap::new(),
+            })
+        };
         let (outputs, progress) = scan.in_any_order(guard, make)?;
         scanned += progress.scanned;
         let mut found: Vec<FoundRecord> = outputs.into_iter().flatten().collect();
@@ -122,8 +135,11 @@ impl LineSteps {
         let mut entry = Entry::of(record);
         for step in &self.steps {
             match step {
-                LineStep::Filter(compiled) if !compiled.matches(&EntryRow(&entry), guard)? => return Ok(None),
-                LineStep::Filter(_) => {}
+                LineStep::Filter(compiled) => {
+                    if !compiled.matches(&TextRow { line: &entry.line, label: &|name| entry.label(name) }, guard)? {
+                        return Ok(None);
+                    }
+                }
                 LineStep::Change(change) => {
                     change.apply(&mut entry, &|work| guard.spend(work))?;
                     guard.spend(entry.bytes())?;
@@ -165,14 +181,17 @@ impl LineSteps {
     }
 }
 
-/// An entry as the filter of a step sees it.
-struct EntryRow<'e>(&'e Entry<'e>);
+/// A line and its labels as the filter of a step sees them.
+struct TextRow<'e> {
+    line: &'e str,
+    label: &'e dyn Fn(&str) -> &'e str,
+}
 
-impl RowValues for EntryRow<'_> {
+impl RowValues for TextRow<'_> {
     fn values(&self, field: &Field, _guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
         let text = match field {
-            Field::Attribute(name) => Some(self.0.label(name)).filter(|value| !value.is_empty()),
-            _ => (*field == Field::Body).then_some(&*self.0.line),
+            Field::Attribute(name) => Some((self.label)(name)).filter(|value| !value.is_empty()),
+            _ => (*field == Field::Body).then_some(self.line),
         };
         Ok(text.map(|text| Value::Str(text.into())).into_iter().collect())
     }
@@ -190,24 +209,51 @@ impl RowValues for EntryRow<'_> {
     }
 }
 
+/// The steps of a plan that can run on columns, if it has any.
+fn label_columns(plan: &Plan, grouping: Option<&Grouping>) -> Result<Option<LabelColumns>, QueryError> {
+    LabelSteps::of(plan, grouping).map(LabelColumns::new).transpose()
+}
+
+/// The matches that may pass every step, ascending, each with whether it is known to. Reads their positions.
+fn candidates(
+    columns: Option<&mut LabelColumns>,
+    matches: &Matches<'_>,
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Vec<(usize, bool)>, Stop> {
+    let are_all_filters = columns.as_ref().is_some_and(|columns| columns.steps.has_all_filters);
+    let selected =
+        columns.map_or_else(|| Ok(Selected::all(matches)), |columns| columns.select(matches, held, guard))?;
+    let passed = selected.passed.iter().map(|row| (*row, are_all_filters));
+    let mut rows: Vec<_> = passed.chain(selected.undecided.iter().map(|row| (*row, false))).collect();
+    rows.sort();
+    if !rows.is_empty() {
+        touch_position(matches.columns());
+    }
+    Ok(if matches.is_damaged() { Vec::new() } else { rows })
+}
+
 struct NewestLines {
     steps: LineSteps,
+    columns: Option<LabelColumns>,
     newest: Newest,
 }
 
 impl Accumulator for NewestLines {
     fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
+        if self.columns.is_none() {
+            touch_position(columns);
+        }
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.steps.steps.is_empty() {
             return self.newest.add(matches, held, guard);
         }
-        for row in matches.rows_backwards() {
+        for (row, passes) in candidates(self.columns.as_mut(), matches, held, guard)?.into_iter().rev() {
             let found = matches.found(row);
             let is_new_enough = self.floor().is_none_or(|floor| found.position > floor);
-            if is_new_enough && self.steps.passes(matches, row, held, guard)? {
+            if is_new_enough && (passes || self.steps.passes(matches, row, held, guard)?) {
                 self.newest.offer(found, guard)?;
             }
         }
@@ -222,20 +268,23 @@ impl Accumulator for NewestLines {
 /// The oldest lines that one worker has found, with the newest of them on top.
 struct OldestLines {
     steps: LineSteps,
+    columns: Option<LabelColumns>,
     limit: usize,
     found: BinaryHeap<FoundRecord>,
 }
 
 impl Accumulator for OldestLines {
     fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
+        if self.columns.is_none() {
+            touch_position(columns);
+        }
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        for row in matches.rows() {
+        for (row, passes) in candidates(self.columns.as_mut(), matches, held, guard)? {
             let (found, is_full) = (matches.found(row), self.found.len() >= self.limit);
             let is_too_new = is_full && self.found.peek().is_some_and(|newest| found > *newest);
-            if is_too_new || !self.steps.passes(matches, row, held, guard)? {
+            if is_too_new || !(passes || self.steps.passes(matches, row, held, guard)?) {
                 continue;
             }
             if is_full {

@@ -42,7 +42,7 @@ impl ResultMemory {
 /// An upper bound on a record's size, before it is built.
 pub(crate) fn bytes_at_most(columns: &RecordColumns<'_>, row: usize) -> u64 {
     let batch = columns.batch();
-    let mut bytes = RECORD_ALLOWANCE_BYTES + grown(columns.body_kind(row), columns.body().value(row));
+    let mut bytes = RECORD_ALLOWANCE_BYTES + grown(columns.body_kind(row), columns.line(row));
     bytes += (columns.severity_text(row).len() + columns.event_name(row).len()) as u64;
     for column in batch.string_attribute_columns().filter(|column| column.is_valid(row)) {
         bytes += column.value(row).len() as u64;

@@ -14,5 +14,6 @@ mod language_page;
 mod pace;
 mod results;
 mod sample_part;
+pub(crate) mod shredded;
 mod simulated_day;
 mod word_counts;

@@ -104,7 +104,7 @@ fn any_passes<'v>(
     Ok(false)
 }
 
-fn nulls(column: AttributeColumn<'_>) -> Option<&arrow_buffer::NullBuffer> {
+pub(super) fn nulls(column: AttributeColumn<'_>) -> Option<&arrow_buffer::NullBuffer> {
     match column {
         AttributeColumn::Str(column) => column.nulls(),
         AttributeColumn::Bool(column) => column.nulls(),
@@ -113,7 +113,7 @@ fn nulls(column: AttributeColumn<'_>) -> Option<&arrow_buffer::NullBuffer> {
     }
 }
 
-fn in_column(
+pub(super) fn in_column(
     column: AttributeColumn<'_>,
     test: &impl ValueTest,
     slice: Slice<'_>,

@@ -76,7 +76,9 @@ impl RowBitmap {
         self.words.iter().map(|word| word.count_ones() as usize).sum()
     }
 
-    pub(crate) fn and(&self, other: RowBitmap) -> RowBitmap {
+    /// The records that both sets have.
+    #[inline]
+    pub fn and(&self, other: RowBitmap) -> RowBitmap {
         self.zip(other, |left, right| left & right)
     }
 

@@ -1,20 +1,26 @@
 //! `body.key`: a field within a structured body.
 //!
-//! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. A body is read for one path,
-//! in one pass and without building a tree: [`json`] and [`logfmt`] return the piece of text that is the field's value.
+//! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. Parts have most fields in
+//! columns. Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
+//! return the piece of text that is the field's value.
 
 mod json;
 
+use super::attribute::{in_column, nulls};
 use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::value_test::{ValueTest, stored_passes, value_passes};
 use crate::guard::{QueryGuard, Stop};
+use arrow_buffer::BooleanBuffer;
+use engine::limits::ATTRIBUTE_COLUMNS_MAX;
+use engine::{BodyField, BodyKind, BodySource};
 use json::{JsonValue, Syntax};
 use memchr::{memchr, memmem};
 use model::json::{WHITE, build, number, whole};
 use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
 use model::logfmt::{self, Word};
-use model::{BodyPath, Value, ValueKind};
+use model::{BodyPath, Signal, Value, ValueKind};
+use record_store::RecordColumns;
 
 /// The candidates whose body has the field, and whose value passes.
 pub(crate) fn body_path(
@@ -26,37 +32,96 @@ pub(crate) fn body_path(
 ) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     // The names of spans have no fields.
-    let Some(kinds) = columns.body_kinds() else { return Ok(RowBitmap::EMPTY) };
-    let kinds = &kinds[slice.rows()];
-    let start = slice.rows().start;
-    let path = Path::new(path.as_str());
-    // Read lazily, for the first candidate.
-    let mut bodies = None;
-    candidates.try_retain(|row| {
-        let kind = kinds[row];
-        if kind != ValueKind::Str as u8 && kind != ValueKind::Map as u8 {
-            return Ok(false);
+    if columns.signal() == Signal::Spans {
+        return Ok(RowBitmap::EMPTY);
+    }
+    let field = columns.batch().body_field(path.as_str());
+    let mut passed = RowBitmap::EMPTY;
+    for column in field.column_numbers() {
+        passed = passed.or(in_body_column(*column, test, slice, candidates, guard)?);
+    }
+    let others = candidates.and(slice.mask(field.others()));
+    if others.is_empty() {
+        return Ok(passed);
+    }
+    let (path, start) = (Path::new(path.as_str()), slice.rows().start);
+    let others = others.try_retain(|row| {
+        field.with_source(start + row, |source| match source {
+            BodySource::Body => {
+                let text = match columns.batch().shredded() {
+                    Some(lines) => lines.line(start + row),
+                    None => {
+                        let bodies = columns.bodies_of(slice.rows());
+                        bodies.texts.value(start + row - bodies.first)
+                    }
+                };
+                line_passes(&path, test, columns.body_kind(start + row), text, guard)
+            }
+            BodySource::Line(line) => line_passes(&path, test, ValueKind::Str, line, guard),
+            BodySource::Json(text) => {
+                guard.spend(WORK_PER_BODY)?;
+                json::checked(text).map_or(Ok(false), |found| json_passes(test, found, Syntax::Json, guard))
+            }
+        })
+    })?;
+    Ok(passed.or(others))
+}
+
+/// The candidates whose value in a typed column of shredded lines passes.
+pub(super) fn in_body_column(
+    column: usize,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
+    let batch = slice.columns().batch();
+    let Some((lines, opened)) = batch.shredded().zip(batch.opened_number()) else { return Ok(RowBitmap::EMPTY) };
+    if let Some(memo) = test.memo().filter(|_| lines.keys()[column].kind == BodyKind::Str) {
+        // The columns of attributes have the lower numbers.
+        let decided = memo.records((opened, ATTRIBUTE_COLUMNS_MAX + column), || {
+            match test.may_be_in_variables(&|keys| lines.may_hold_words(column, keys)) {
+                true => lines.equal_to(column, test.only_texts()?),
+                false => Some(BooleanBuffer::new_unset(batch.len())),
+            }
+        });
+        if let Some(records) = decided {
+            return Ok(slice.mask(&records).and(candidates));
         }
-        let bodies = bodies.get_or_insert_with(|| columns.bodies_of(slice.rows()));
-        let text = bodies.texts.value(start + row - bodies.first);
-        guard.spend(WORK_PER_BODY + text.len() / BYTES_PER_WORK)?;
-        if text.len() > STRUCTURED_BODY_BYTES_MAX || !path.may_be_in(text) {
-            return Ok(false);
-        }
-        if kind == ValueKind::Map as u8 {
-            return match json::find(text, &path, Syntax::TextForm) {
-                Some(found) => json_passes(test, found, Syntax::TextForm, guard),
-                None => Ok(false),
-            };
-        }
-        let inner = text.trim_start_matches(WHITE);
-        if inner.starts_with('{') {
-            return match json::find(inner, &path, Syntax::Json) {
-                Some(found) => json_passes(test, found, Syntax::Json, guard),
-                None => Ok(false),
-            };
-        }
-        logfmt::find(text, path.text).map_or(Ok(false), |word| word_passes(test, &word, guard))
+    }
+    let values = lines.values(column);
+    in_column(values, test, slice, candidates.and(slice.valid(nulls(values))), guard)
+}
+
+fn line_passes(
+    path: &Path<'_>,
+    test: &impl ValueTest,
+    kind: ValueKind,
+    text: &str,
+    guard: &QueryGuard,
+) -> Result<bool, Stop> {
+    if !matches!(kind, ValueKind::Str | ValueKind::Map) {
+        return Ok(false);
+    }
+    guard.spend(WORK_PER_BODY + text.len() / BYTES_PER_WORK)?;
+    if text.len() > STRUCTURED_BODY_BYTES_MAX || !path.may_be_in(text) {
+        return Ok(false);
+    }
+    let inner = text.trim_start_matches(WHITE);
+    if inner.starts_with('{') {
+        let syntax = if kind == ValueKind::Map { Syntax::TextForm } else { Syntax::Json };
+        return json::find(inner, path, syntax).map_or(Ok(false), |found| json_passes(test, found, syntax, guard));
+    }
+    logfmt::find(text, path.text).map_or(Ok(false), |word| word_passes(test, &word, guard))
+}
+
+/// What a path names in the body of one of [`BodyField::others`]. May load columns.
+pub fn other_body_value(field: &BodyField<'_>, path: &BodyPath, row: usize) -> Option<Value> {
+    let columns = RecordColumns::of(field.batch());
+    field.with_source(row, |source| match source {
+        BodySource::Body => value_at_path(path, columns.body_kind(row), columns.line(row)),
+        BodySource::Line(line) => value_at_path(path, ValueKind::Str, line),
+        BodySource::Json(text) => json_value(json::checked(text)?, Syntax::Json),
     })
 }
 
@@ -134,7 +199,7 @@ struct Path<'p> {
     /// Where each name ends.
     ends: [usize; BODY_PATH_NAMES_MAX],
     name_count: usize,
-    /// The last name. It occurs in each body that has the field, unless it is written with escapes.
+    /// The last name that cannot be an index. It occurs in each body that has the field, unless it is written with escapes.
     last_name: memmem::Finder<'p>,
 }
 
@@ -147,7 +212,8 @@ impl<'p> Path<'p> {
             *end = place;
             name_count += 1;
         }
-        let last_name = text.rsplit('.').next().unwrap_or(text);
+        let last_name =
+            text.rsplit('.').find(|name| !name.bytes().all(|byte| byte.is_ascii_digit())).unwrap_or_default();
         Path { text, ends, name_count, last_name: memmem::Finder::new(last_name) }
     }
 

@@ -4,6 +4,7 @@
 //! strings with a text by code point. Values that cannot be compared do not match.
 
 use super::id::hexadecimal;
+use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
 use model::{Amount, AmountKind, Comparison};
@@ -24,6 +25,7 @@ pub(crate) fn holds(comparison: Comparison, ordering: Ordering) -> bool {
 pub(crate) struct CompareNumber {
     pub(crate) comparison: Comparison,
     pub(crate) literal: Number,
+    pub(crate) memo: Box<Memo>,
 }
 
 impl CompareNumber {
@@ -33,6 +35,10 @@ impl CompareNumber {
 }
 
 impl ValueTest for CompareNumber {
+    fn memo(&self) -> Option<&Memo> {
+        Some(&self.memo)
+    }
+
     fn text(&self, text: &str) -> bool {
         Number::parse(text).is_some_and(|number| self.number(number))
     }
@@ -55,6 +61,7 @@ impl ValueTest for CompareNumber {
 pub(crate) struct CompareAmount {
     pub(crate) comparison: Comparison,
     pub(crate) literal: Amount,
+    pub(crate) memo: Box<Memo>,
 }
 
 impl CompareAmount {
@@ -68,6 +75,10 @@ impl CompareAmount {
 
 /// Plain numbers never pass: their unit is unknown.
 impl ValueTest for CompareAmount {
+    fn memo(&self) -> Option<&Memo> {
+        Some(&self.memo)
+    }
+
     fn text(&self, text: &str) -> bool {
         let found = Amount::parse(text).filter(|found| found.kind == self.literal.kind);
         let ordering = found.and_then(|found| found.quantity.partial_cmp(&self.literal.quantity));

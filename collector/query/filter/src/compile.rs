@@ -148,21 +148,24 @@ fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
             Condition::Observed { comparison, nanos: time.0 }
         }
         (Field::Record(RecordField::Duration), Literal::Amount(literal)) => {
-            Condition::Duration(CompareAmount { comparison, literal: *literal })
+            Condition::Duration(CompareAmount { comparison, literal: *literal, memo: Box::default() })
         }
         (Field::Level, Literal::Level(literal)) => {
             Condition::Level(BySeverity::of(|level| holds(comparison, level.cmp(literal))))
         }
         (Field::Time | Field::Level | Field::Record(RecordField::ObservedTime), _)
         | (_, Literal::Time(_) | Literal::Level(_)) => return Node::Nothing,
-        (_, Literal::Amount(literal)) => {
-            Condition::CompareAmount(field.clone(), CompareAmount { comparison, literal: *literal })
-        }
+        (_, Literal::Amount(literal)) => Condition::CompareAmount(
+            field.clone(),
+            CompareAmount { comparison, literal: *literal, memo: Box::default() },
+        ),
         (_, Literal::Text(text)) => {
             Condition::CompareText(field.clone(), CompareText { comparison, literal: text.clone() })
         }
         (_, Literal::Number(_) | Literal::Int(_)) => match Number::of(literal) {
-            Some(literal) => Condition::CompareNumber(field.clone(), CompareNumber { comparison, literal }),
+            Some(literal) => {
+                Condition::CompareNumber(field.clone(), CompareNumber { comparison, literal, memo: Box::default() })
+            }
             None => return Node::Nothing,
         },
     };

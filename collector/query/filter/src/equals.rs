@@ -4,11 +4,13 @@
 //! their base64, which is how they are printed.
 
 use super::bitmap::RowBitmap;
+use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::{Looked, ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
+use std::cell::OnceCell;
 use std::cmp::Ordering;
 use text_index::{Needle, required_word_keys};
 
@@ -24,13 +26,21 @@ pub(crate) struct EqualsTest {
     id: Option<Vec<u8>>,
     /// Words of the text.
     keys: Vec<u64>,
+    variable_keys: OnceCell<Vec<u64>>,
     memo: Memo,
 }
 
 impl EqualsTest {
     pub(crate) fn new(text: &str) -> EqualsTest {
         let keys = required_word_keys(Needle { text, is_open_start: false, is_open_end: false });
-        EqualsTest { text: text.into(), number: Number::parse(text), id: bytes_of(text), keys, memo: Memo::default() }
+        EqualsTest {
+            text: text.into(),
+            number: Number::parse(text),
+            id: bytes_of(text),
+            keys,
+            variable_keys: OnceCell::new(),
+            memo: Memo::default(),
+        }
     }
 
     /// Words of a string that is this text, and of the digits of such an id.
@@ -78,6 +88,10 @@ impl ValueTest for EqualsTest {
 
     fn only_texts(&self) -> Option<&[Box<str>]> {
         Some(std::slice::from_ref(&self.text))
+    }
+
+    fn may_be_in_variables(&self, may_hold_all: &dyn Fn(&[u64]) -> bool) -> bool {
+        may_hold_all(self.variable_keys.get_or_init(|| variable_keys(&self.text)))
     }
 
     fn look(

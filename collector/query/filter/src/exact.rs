@@ -34,7 +34,7 @@ impl ExactMatcher {
         any_reading(text, |reading| self.is_match_as_written(reading))
     }
 
-    fn is_match_as_written(&self, text: &str) -> bool {
+    pub(crate) fn is_match_as_written(&self, text: &str) -> bool {
         let mut text = compose(text);
         if self.has_white_space {
             text = Cow::Owned(one_space(&text).into_owned());

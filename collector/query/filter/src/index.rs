@@ -10,6 +10,7 @@ mod verdicts;
 pub use verdicts::SharedVerdicts;
 
 use super::bitmap::RowBitmap;
+use super::exact::ExactMatcher;
 use super::regex::Automaton;
 use super::slice::Slice;
 use crate::guard::QueryGuard;
@@ -73,6 +74,15 @@ impl IndexTest {
     /// For a test that matches exactly where the needle occurs.
     pub(crate) fn exact(needle: Needle<'_>) -> IndexTest {
         IndexTest::new(ShapeMatcher::new(needle), &[needle], None)
+    }
+
+    /// For a test that matches where the needle occurs in its own case.
+    pub(crate) fn exact_case(needle: Needle<'_>, matcher: ExactMatcher) -> IndexTest {
+        IndexTest::new(
+            ShapeMatcher::of_spelling(needle, move |text| matcher.is_match_as_written(text)),
+            &[needle],
+            None,
+        )
     }
 
     /// For a test that matches only if all needles occur in one reading of a text.
@@ -230,6 +240,11 @@ impl IndexTest {
         let result = group.find_shapes(&self.matcher, escaped);
         Some(result.map_or_else(|_| Verdicts::all_open(), |result| Verdicts::new(shapes, result, memory)))
     }
+}
+
+/// The keys of the words of a whole value that no shape holds.
+pub fn variable_keys(text: &str) -> Vec<u64> {
+    IndexTest::exact(Needle { text, is_open_start: false, is_open_end: false }).variable_keys().collect()
 }
 
 /// The folded characters of a needle, except white space, which matches any other white space.

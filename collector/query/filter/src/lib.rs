@@ -54,12 +54,12 @@ mod worker_pool;
 
 pub use attribute::own_values_at;
 pub use bitmap::RowBitmap;
-pub use body_path::{json_fields, logfmt_fields, value_at_path};
+pub use body_path::{json_fields, logfmt_fields, other_body_value, value_at_path};
 pub use compiled::CompiledFilter;
 pub use cut_short::CutShort;
 pub use error::QueryError;
 pub use guard::{QueryGuard, Stop};
-pub use index::SharedVerdicts;
+pub use index::{SharedVerdicts, variable_keys};
 pub use number::Number;
 pub use regex::compile as compile_regex;
 pub use row::{RowFilter, RowValues};

@@ -23,6 +23,8 @@ pub(crate) struct Memo {
     streams: RefCell<(usize, Vec<Option<bool>>)>,
     /// The records that pass, keyed by the numbers of the row group and of its typed column.
     records: RefCell<HashMap<(u64, usize), Option<BooleanBuffer>>>,
+    /// Recent integers and whether they pass, by their lowest byte.
+    ints: RefCell<Vec<Option<(i64, bool)>>>,
 }
 
 /// Which of some strings pass.
@@ -47,6 +49,15 @@ impl Memo {
             }
             verdicts
         })
+    }
+
+    /// Whether an integer passes; `passes` is called unless the integer came recently.
+    #[inline]
+    pub(crate) fn int(&self, number: i64, passes: impl FnOnce() -> bool) -> bool {
+        let mut recent = self.ints.borrow_mut();
+        recent.resize(1 << u8::BITS, None);
+        let slot = &mut recent[usize::from(number.to_le_bytes()[0])];
+        slot.insert(slot.filter(|(known, _)| *known == number).unwrap_or_else(|| (number, passes()))).1
     }
 
     /// The records of a row group that pass in one column; `find` is called for its first slice.

@@ -1,9 +1,10 @@
 //! `message`: what a log record says, and an attribute of that name.
 //!
-//! The message of a structured body is not indexed on its own, so the bodies of all candidates are read.
+//! Most messages of shredded lines are in a column. The bodies of all other candidates are read.
 
 use super::attribute::attribute;
 use super::bitmap::RowBitmap;
+use super::body_path::in_body_column;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
@@ -17,10 +18,17 @@ pub(crate) fn message(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let (columns, start) = (slice.columns(), slice.rows().start);
-    let passed = candidates.try_retain(|row| {
-        guard.spend(WORK_PER_VALUE + columns.body().value(start + row).len())?;
+    let (mut passed, mut others) = (RowBitmap::EMPTY, candidates);
+    for (column, rows) in columns.batch().shredded().map(|lines| lines.message_columns()).unwrap_or_default() {
+        let here = candidates.and(slice.mask(rows));
+        passed = passed.or(in_body_column(*column, test, slice, here, guard)?);
+        others = others.and_not(here);
+    }
+    let others = others.try_retain(|row| {
+        guard.spend(WORK_PER_VALUE + columns.line(start + row).len())?;
         let message = columns.message(start + row);
         Ok(!message.is_empty() && test.guarded_text(&message, guard)?)
     })?;
+    let passed = passed.or(others);
     Ok(passed.or(attribute(RecordField::Message.name(), test, slice, candidates.and_not(passed), guard)?))
 }

@@ -3,11 +3,13 @@
 //! Each value means the same as after `=`, see `equals.rs`.
 
 use super::equals::{base64_of, bytes_of};
+use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::FEW_VALUES_MAX;
+use std::cell::OnceCell;
 use std::collections::HashSet;
 use text_index::{Needle, required_word_keys};
 
@@ -28,6 +30,7 @@ pub(crate) struct OneOfTest {
 struct Few {
     texts: Vec<Box<str>>,
     keys: Vec<Vec<u64>>,
+    variable_keys: OnceCell<Vec<Vec<u64>>>,
 }
 
 /// A key that is the same for numbers of equal value, whether integer or double.
@@ -42,7 +45,11 @@ impl OneOfTest {
     pub(crate) fn new(values: &[Box<str>]) -> OneOfTest {
         let has = |text: &str| values.iter().any(|value| **value == *text);
         let keys_of = |text: &str| required_word_keys(Needle { text, is_open_start: false, is_open_end: false });
-        let few = || Few { texts: values.to_vec(), keys: values.iter().map(|text| keys_of(text)).collect() };
+        let few = || Few {
+            texts: values.to_vec(),
+            keys: values.iter().map(|text| keys_of(text)).collect(),
+            variable_keys: OnceCell::new(),
+        };
         OneOfTest {
             few: (values.len() <= FEW_VALUES_MAX).then(few),
             texts: values.iter().cloned().collect(),
@@ -85,7 +92,7 @@ impl ValueTest for OneOfTest {
     }
 
     fn int(&self, number: i64) -> bool {
-        self.number(Number::Int(number))
+        self.memo.int(number, || self.number(Number::Int(number)))
     }
 
     fn double(&self, number: f64) -> bool {
@@ -106,6 +113,12 @@ impl ValueTest for OneOfTest {
 
     fn only_texts(&self) -> Option<&[Box<str>]> {
         self.few.as_ref().map(|few| few.texts.as_slice())
+    }
+
+    fn may_be_in_variables(&self, may_hold_all: &dyn Fn(&[u64]) -> bool) -> bool {
+        let Some(few) = &self.few else { return true };
+        let keys = few.variable_keys.get_or_init(|| few.texts.iter().map(|text| variable_keys(text)).collect());
+        keys.iter().any(|keys| may_hold_all(keys))
     }
 
     fn memo(&self) -> Option<&Memo> {

@@ -44,7 +44,7 @@ impl<'a> Slice<'a> {
     }
 
     /// Its share of a bit for each record of the batch.
-    pub(crate) fn mask(&self, bits: &BooleanBuffer) -> RowBitmap {
+    pub fn mask(&self, bits: &BooleanBuffer) -> RowBitmap {
         RowBitmap::from_words(bits.slice(self.start, self.len()).bit_chunks().iter_padded())
     }
 }

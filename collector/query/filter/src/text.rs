@@ -70,8 +70,16 @@ impl TextTest {
     /// The index knows folded texts, so it is asked for what folding keeps of the term.
     pub(crate) fn exact(term: &Term) -> TextTest {
         let prefilter = Prefilter::of_part(&term.text);
-        let index = parts_of_text(vec![part_kept_by_folding(&compose(&term.text))]);
-        TextTest::new(TextMatcher::Exact(ExactMatcher::new(term)), prefilter, index, number_of(term))
+        let (matcher, composed) = (ExactMatcher::new(term), compose(&term.text));
+        let kept = part_kept_by_folding(&composed);
+        // No mark can follow the last letter of a whole word.
+        let index = if term.text.is_ascii() && (kept == composed || !term.is_open_end) {
+            let needle = Needle { text: &term.text, is_open_start: term.is_open_start, is_open_end: term.is_open_end };
+            Some(IndexTest::exact_case(needle, matcher.clone()))
+        } else {
+            parts_of_text(vec![kept])
+        };
+        TextTest::new(TextMatcher::Exact(matcher), prefilter, index, number_of(term))
     }
 
     pub(crate) fn wildcard(wildcard: &Wildcard) -> TextTest {
@@ -150,7 +158,7 @@ impl ValueTest for TextTest {
     }
 
     fn int(&self, number: i64) -> bool {
-        self.is_number(Number::Int(number)) || self.matcher.is_match(&number.to_string())
+        self.memo.int(number, || self.is_number(Number::Int(number)) || self.matcher.is_match(&number.to_string()))
     }
 
     fn double(&self, number: f64) -> bool {

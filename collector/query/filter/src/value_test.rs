@@ -71,6 +71,11 @@ pub(crate) trait ValueTest {
         None
     }
 
+    /// False when no string passes whose words outside of shapes are limited by `may_hold_all`.
+    fn may_be_in_variables(&self, may_hold_all: &dyn Fn(&[u64]) -> bool) -> bool {
+        self.index().is_none_or(|index| may_hold_all(&index.variable_keys().collect::<Vec<u64>>()))
+    }
+
     /// Calls `visit` with the numbers of the strings that may pass, in order. Most operators have no quick way to tell.
     fn visit_possible(
         &self,

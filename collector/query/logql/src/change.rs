@@ -125,6 +125,10 @@ impl Change {
         Ok(())
     }
 
+    pub(crate) fn is_parser(&self) -> bool {
+        matches!(self.0, Action::Json(_) | Action::Logfmt { .. } | Action::Regexp(_) | Action::Pattern(_))
+    }
+
     pub(crate) fn may_change_line(&self) -> bool {
         matches!(self.0, Action::LineFormat(_) | Action::Decolorize)
     }
@@ -175,7 +179,7 @@ fn without_colors(line: &str) -> String {
 }
 
 impl Conversion {
-    fn read(self, text: &str) -> Option<f64> {
+    pub(crate) fn read(self, text: &str) -> Option<f64> {
         match self {
             Conversion::Number => text.parse().ok(),
             Conversion::Seconds => {

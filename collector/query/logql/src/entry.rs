@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 /// The label that names what went wrong in a stage.
 pub(crate) const ERROR: &str = "__error__";
 
+/// The labels of a record's own fields, other than its level.
+pub(crate) const RECORD_LABELS: [&str; 4] = ["trace_id", "span_id", "event_name", "severity_text"];
+
 /// Where a label comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LabelKind {
@@ -57,30 +60,54 @@ fn text_of(value: &Value) -> Cow<'_, str> {
 impl<'r> Entry<'r> {
     /// The entry of a record, before any stage.
     pub fn of(record: &'r Record) -> Entry<'r> {
-        let level = record.severity.level();
-        let own: [(&str, Cow<'r, str>); 6] = [
-            (DETECTED_LEVEL, level.map_or(UNKNOWN_LEVEL, Level::name).into()),
-            ("trace_id", record.trace_id.map(|id| id.to_string()).unwrap_or_default().into()),
-            ("span_id", record.span_id.map(|id| id.to_string()).unwrap_or_default().into()),
-            ("event_name", Cow::Borrowed(&record.event_name)),
-            ("scope_name", Cow::Borrowed(&record.stream.scope_name)),
-            ("severity_text", Cow::Borrowed(&record.severity_text)),
+        let own: [Cow<'r, str>; _] = [
+            record.trace_id.map(|id| id.to_string()).unwrap_or_default().into(),
+            record.span_id.map(|id| id.to_string()).unwrap_or_default().into(),
+            Cow::Borrowed(&record.event_name),
+            Cow::Borrowed(&record.severity_text),
         ];
-        let own = own.into_iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value));
-        let attributes = record.attributes.iter().chain(&record.stream.scope);
+        let entry = Entry::labelled(&record.stream, record.severity.level(), own, &record.attributes);
+        let entry = Entry { line: text_of(&record.body), ..entry };
+        Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
+    }
+
+    /// The entry of a line without labels.
+    pub(crate) fn of_line(line: &'r str) -> Entry<'r> {
+        Entry { line: line.into(), sample: None, labels: BTreeMap::new(), room: MADE_BYTES_MAX, text_bytes_max: 0 }
+    }
+
+    /// The entry of a record that has nothing but a stream and a level.
+    pub(crate) fn of_stream(stream: &'r Stream, level: Option<Level>) -> Entry<'r> {
+        Entry::labelled(stream, level, Default::default(), &[])
+    }
+
+    /// `own` has the values of [`RECORD_LABELS`].
+    fn labelled(
+        stream: &'r Stream,
+        level: Option<Level>,
+        own: [Cow<'r, str>; RECORD_LABELS.len()],
+        attributes: &'r [(Box<str>, Value)],
+    ) -> Entry<'r> {
+        let shared = [(DETECTED_LEVEL, level.map_or(UNKNOWN_LEVEL, Level::name)), ("scope_name", &stream.scope_name)];
+        let own = RECORD_LABELS.into_iter().zip(own).chain(shared.map(|(name, value)| (name, value.into())));
+        let own = own.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value));
+        let attributes = attributes.iter().chain(&stream.scope);
         let attributes = attributes.filter(|(key, _)| **key != *"service.name");
         let mut labels = BTreeMap::new();
         // The first of a name wins, in the order in which filters look an attribute up.
         for (name, value) in own.chain(attributes.map(|(key, value)| (label_name(key), text_of(value)))) {
             labels.entry(name).or_insert((value, LabelKind::Metadata));
         }
-        for (name, value) in stream_labels(&record.stream, level) {
+        for (name, value) in stream_labels(stream, level) {
             labels.entry(name).or_insert((value, LabelKind::Stream));
         }
         labels.retain(|_, (value, _)| !value.is_empty());
-        let entry =
-            Entry { line: text_of(&record.body), sample: None, labels, room: MADE_BYTES_MAX, text_bytes_max: 0 };
-        Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
+        Entry { labels, ..Entry::of_line("") }
+    }
+
+    /// True when the parsers would also have room for the longest values that a line with these keys can have.
+    pub(crate) fn has_room_for_any_values(&self) -> bool {
+        self.room > 3 * model::limits::STRUCTURED_BODY_BYTES_MAX
     }
 
     /// The value of a label; empty if there is none.

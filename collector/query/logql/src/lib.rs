@@ -22,6 +22,8 @@ mod entry;
 mod labels;
 mod plan;
 
+mod label_steps;
+
 #[doc(hidden)]
 pub mod fuzz;
 pub mod limits;
@@ -29,6 +31,7 @@ pub mod limits;
 pub use change::Change;
 pub use entry::{Entry, LabelKind, stream_labels};
 pub use error::LogqlError;
+pub use label_steps::{LabelSteps, StreamLabel};
 pub use labels::{DETECTED_LEVEL, Keys, LEVEL, LabelSource, SERVICE_NAME, sanitized};
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};

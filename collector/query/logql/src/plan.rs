@@ -46,7 +46,11 @@ impl LogQuery {
                 Stage::Filter(condition) if is_on_stored => {
                     filters.push(filter_of(condition, &|name| keys.source(name)))
                 }
-                Stage::Filter(condition) => steps.push(Step::Filter(filter_of(condition, &source_in_entry))),
+                Stage::Filter(condition) => {
+                    let keeps_labels = |step: &Step| !matches!(step, Step::Change(change) if !change.is_parser());
+                    filters.extend(by_trace_id(condition).filter(|_| steps.iter().all(keeps_labels)));
+                    steps.push(Step::Filter(filter_of(condition, &source_in_entry)));
+                }
                 Stage::Change(change) => steps.push(Step::Change(change.clone())),
             }
         }
@@ -78,6 +82,16 @@ impl Plan {
         {
             self.steps.pop();
         }
+    }
+}
+
+/// The records that may pass a condition on `trace_id` after parsers, which never replace a record's own id.
+fn by_trace_id(condition: &Condition) -> Option<Filter> {
+    match condition {
+        Condition::Label(name, test @ Test::OneOf(_)) if **name == *"trace_id" => {
+            Some(Filter::Or(vec![field_filter(&Field::TraceId, test)?, not(Filter::Exists(Field::TraceId))]))
+        }
+        _ => None,
     }
 }
 

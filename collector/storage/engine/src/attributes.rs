@@ -63,6 +63,12 @@ pub(crate) struct TypedKey {
     pub(crate) kind: ValueKind,
 }
 
+impl AsRef<str> for TypedKey {
+    fn as_ref(&self) -> &str {
+        &self.key
+    }
+}
+
 /// The columns after a batch's own ones, in this order; the typed ones follow.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AttributeLayout {
@@ -163,6 +169,7 @@ impl Batch {
 
 impl<'a> AttributeColumn<'a> {
     /// True when the record has this attribute with this type.
+    #[inline]
     pub fn is_present(&self, row: usize) -> bool {
         match self {
             AttributeColumn::Str(column) => column.is_valid(row),

@@ -8,17 +8,25 @@
 //! values were empty, and [`Batch::damage`] reports the error from then on: callers must check it before they use a
 //! result.
 
+mod body_field;
+mod marks;
 mod shared;
+mod shredded;
+
+pub use body_field::{BodyField, BodySource};
+pub use marks::Mark;
+pub use shredded::ShreddedLines;
 
 use crate::attributes::{AttributeEntries, AttributeLayout, Encoded, Strings, TypedKey, downcast, encode};
 use crate::layout::{COMMON_COLUMNS, Layout};
 use crate::overhang::Overhang;
 use crate::part::schema::FileLayout;
-use crate::part::{Group, KeyPlace, PartError, PassedPage, StoredGroup, TextPages, plain_times};
+use crate::part::{Group, KeyPlace, MESSAGE_PAGE_RECORDS, PartError, PassedPage, StoredGroup, TextPages, plain_times};
 use arrow_array::{Array, ArrayRef, Int64Array, RecordBatch, StringArray, UInt32Array, UInt64Array, new_null_array};
 use arrow_schema::{DataType, Field, FieldRef, Schema};
 use basics::Timestamp;
 use model::{CollectorId, RecordPosition, Stream, TimeRange, ValueKind};
+use shredded::Shreds;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -109,6 +117,7 @@ struct Stored {
     columns: Box<[OnceLock<ArrayRef>]>,
     /// The pages of messages that were loaded singly.
     text_pages: Option<TextPages>,
+    shreds: Option<Shreds>,
     shapes: OnceLock<UInt32Array>,
     /// The distinct strings of each typed column, if they were loaded without the column.
     distinct: Box<[OnceLock<Option<StringArray>>]>,
@@ -122,6 +131,11 @@ const KEY_PLACES: usize = 8;
 
 impl Stored {
     fn load(&self, index: usize, batch: &Batch) -> Result<ArrayRef, PartError> {
+        if let Some(lines) =
+            batch.shredded().filter(|lines| lines.shreds.body == index && lines.has_any(0..batch.len()))
+        {
+            return Ok(Arc::new(lines.render(0..batch.len())));
+        }
         let typed = index.checked_sub(batch.attribute_layout.first_typed);
         let distinct = typed.and_then(|number| self.distinct.get(number)?.get()?.as_ref());
         self.group.load(index, distinct)
@@ -265,6 +279,7 @@ impl Batch {
             columns: Columns::Stored(Box::new(Stored {
                 number: OPENED.fetch_add(1, Ordering::Relaxed),
                 text_pages: group.text_pages(),
+                shreds: Shreds::of(&group),
                 group,
                 columns: std::iter::repeat_with(OnceLock::new).take(count).collect(),
                 shapes: OnceLock::new(),
@@ -410,12 +425,17 @@ impl Batch {
         self.column(COMMON_COLUMNS + index)
     }
 
-    /// The messages of a few neighbouring records. In a row group, only the pages that hold them are unpacked.
+    /// The messages of a few neighbouring records. In a row group, only the pages that hold them are unpacked, and
+    /// the texts of other records may be missing.
     ///
     /// Panics when the layout has no messages.
     pub fn messages(&self, message: usize, rows: Range<usize>) -> Texts<'_> {
-        let index = COMMON_COLUMNS + message;
-        if let Columns::Stored(stored) = &self.columns
+        let (index, page) = (COMMON_COLUMNS + message, rows.start / MESSAGE_PAGE_RECORDS);
+        if let Some(lines) = self.shredded().filter(|lines| lines.has_any(rows.clone())) {
+            if (rows.end - 1) / MESSAGE_PAGE_RECORDS == page {
+                return Texts { texts: lines.page(page), first: page * MESSAGE_PAGE_RECORDS };
+            }
+        } else if let Columns::Stored(stored) = &self.columns
             && stored.columns[index].get().is_none()
             && let Some(pages) = &stored.text_pages
         {
@@ -433,6 +453,9 @@ impl Batch {
     pub fn passed_messages(&self, message: usize, rows: Range<usize>) -> Option<PassedPage> {
         let Columns::Stored(stored) = &self.columns else { return None };
         let is_read = stored.columns[COMMON_COLUMNS + message].get().is_some();
+        if self.shredded().is_some_and(|lines| lines.has_any(rows.clone())) {
+            return None;
+        }
         // The fallback read reports the error.
         stored.text_pages.as_ref().filter(|_| !is_read)?.passed_page(&rows).ok().flatten()
     }
@@ -445,6 +468,7 @@ impl Batch {
                 let column = stored.columns.get(COMMON_COLUMNS + message);
                 column.is_some_and(|column| column.get().is_some())
                     || stored.text_pages.as_ref().is_some_and(TextPages::has_texts)
+                    || stored.shreds.as_ref().is_some_and(Shreds::has_rendered)
             }
         }
     }
@@ -484,7 +508,8 @@ impl Batch {
             }
             Columns::Stored(stored) => {
                 let loaded = stored.columns.iter().filter_map(OnceLock::get);
-                let pages = stored.text_pages.as_ref().map_or(0, TextPages::memory_bytes);
+                let pages = stored.text_pages.as_ref().map_or(0, TextPages::memory_bytes)
+                    + stored.shreds.as_ref().map_or(0, Shreds::memory_bytes);
                 let columns: usize = loaded.map(|column| column.get_array_memory_size()).sum();
                 let distinct = stored.distinct.iter().filter_map(|distinct| distinct.get()?.as_ref());
                 let distinct: usize = distinct.map(Array::get_array_memory_size).sum();

@@ -4,6 +4,7 @@ use crate::attributes::{AttributeLayout, Spellings, rest_entry};
 use crate::batch::Batch;
 use crate::overhang::Overhang;
 use crate::part::Summaries;
+use crate::shred::Bodies;
 use arrow_array::Array;
 use arrow_array::cast::AsArray;
 use arrow_array::types::{Int64Type, UInt8Type};
@@ -24,6 +25,7 @@ pub struct Layout {
     common: [FieldRef; COMMON_COLUMNS],
     attributes: [FieldRef; 2],
     spellings: Spellings,
+    body_spellings: Spellings,
     collector: CollectorId,
     summaries: Option<Summaries>,
     is_grouped_by_shape: bool,
@@ -59,7 +61,7 @@ pub struct Message {
     /// Which of the own columns holds it, of type `Utf8`.
     pub text: usize,
     /// Which one holds its original type, as the byte of a [`model::ValueKind`]; `None` when all are strings. Only
-    /// strings have shapes.
+    /// strings have shapes, and only messages with a type are shredded.
     pub kind: Option<usize>,
 }
 
@@ -75,6 +77,7 @@ impl Layout {
             severity: None,
             duration: None,
             spellings: Spellings::default(),
+            body_spellings: Spellings::default(),
             collector: CollectorId::default(),
             summaries: None,
             is_grouped_by_shape: false,
@@ -152,6 +155,24 @@ impl Layout {
     /// The keys that have columns in the store of this layout.
     pub(crate) fn spellings(&self) -> &Spellings {
         &self.spellings
+    }
+
+    /// The same for the fields of bodies.
+    pub(crate) fn body_spellings(&self) -> &Spellings {
+        &self.body_spellings
+    }
+
+    /// The bodies among the own columns that `own` returns by index; `None` where messages have no fields.
+    pub(crate) fn bodies<'a>(&self, own: impl Fn(usize) -> &'a dyn Array) -> Option<Bodies<'a>> {
+        let message = self.message?;
+        let kinds = own(message.kind?).as_primitive::<UInt8Type>().values();
+        Some(Bodies { texts: own(message.text).as_string(), kinds })
+    }
+
+    /// The concatenated values of the first own column of ids with this many bytes; empty without one.
+    pub(crate) fn ids<'a>(&self, width: usize, own: impl FnOnce(usize) -> &'a dyn Array) -> &'a [u8] {
+        let is_it = |field: &FieldRef| matches!(field.data_type(), DataType::FixedSizeBinary(own) if usize::try_from(*own) == Ok(width));
+        self.own.iter().position(is_it).map_or(&[], |column| own(column).as_fixed_size_binary().value_data())
     }
 
     pub(crate) fn own_columns(&self) -> usize {

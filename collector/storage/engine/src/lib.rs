@@ -32,10 +32,11 @@ mod part;
 mod peer;
 pub mod retention;
 pub mod series;
+mod shred;
 mod store;
 
 pub use attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
-pub use batch::{Batch, NewBatch, Texts};
+pub use batch::{Batch, BodyField, BodySource, Mark, NewBatch, ShreddedLines, Texts};
 pub use head::{Head, HeadSnapshot, HeadStats};
 pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};
@@ -47,6 +48,7 @@ pub use part::{
     TableWriter, WrittenPart, write_part,
 };
 pub use peer::{Missing, MissingData, Peer, ReplicaList, Replicas};
+pub use shred::{BodyKey, BodyKind};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
     MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,

@@ -40,6 +40,20 @@ pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
+/// Most pairs of a body's field and type with a column of their own; the others stay in the skeletons.
+pub(crate) const BODY_COLUMNS_MAX: usize = 128;
+/// A field of bodies gets a column when at least one in this many records has it.
+pub(crate) const LINES_PER_VALUE_MAX: u64 = 512;
+/// A field with a longer path stays in the skeletons.
+pub(crate) const BODY_PATH_BYTES_MAX: usize = 256;
+/// A seal chooses those columns from a sample of this many records.
+pub(crate) const SAMPLED_LINES: usize = 4_096;
+/// Most paths that are counted for that choice. At the limit the rarer half is forgotten.
+pub(crate) const BODY_KEYS_COUNTED_MAX: usize = 4_096;
+/// The outlines of lines that a writer remembers. At the limit it forgets them all.
+pub(crate) const OUTLINE_BYTES_MAX: usize = 256 << 10;
+/// With more text than this, the skeletons of a row group are packed like any other strings.
+pub(crate) const SKELETON_DICTIONARY_BYTES_MAX: usize = 1 << 20;
 /// Most records of one delete, 8 MiB in memory. A delete that matches more is refused, and must be split into shorter
 /// time ranges.
 pub const HIDDEN_PER_DELETE_MAX: usize = 1 << 20;

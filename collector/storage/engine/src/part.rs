@@ -70,13 +70,13 @@ pub use summary::{Activity, PieceSummary, Summaries, Summarizer};
 pub use table::{TableReader, TableWriter};
 pub(crate) use text_numbers::Ends;
 pub use text_pages::PassedPage;
-pub(crate) use text_pages::TextPages;
+pub(crate) use text_pages::{MESSAGE_PAGE_RECORDS, TextPages};
 pub use write::{PartFiles, PartSettings, WrittenPart, write_part};
 
 /// The version of the format that this program writes.
-pub(crate) const PART_FORMAT_VERSION: u32 = 2;
+pub(crate) const PART_FORMAT_VERSION: u32 = 3;
 /// The oldest program version that reads what this one writes.
-pub(crate) const PART_READER_VERSION: u32 = 2;
+pub(crate) const PART_READER_VERSION: u32 = 3;
 
 /// Name of the file with the records.
 pub(crate) const RECORDS_FILE: &str = "records.parquet";

@@ -107,6 +107,16 @@ impl<'a> RecordColumns<'a> {
         own(self.batch, self.places().body)
     }
 
+    /// The body of one record. Unlike [`RecordColumns::body`], it does not render all shredded lines.
+    pub fn line(&self, row: usize) -> &'a str {
+        self.batch.shredded().map_or_else(|| self.body().value(row), |lines| lines.line(row))
+    }
+
+    /// The bytes that [`RecordColumns::message`] reads for a record.
+    pub fn message_work(&self, row: usize) -> usize {
+        self.batch.shredded().and_then(|lines| lines.message(row)).unwrap_or_else(|| self.line(row)).len()
+    }
+
     /// The bodies of a range of records. Decodes no more of a row group than necessary.
     pub fn bodies_of(&self, rows: Range<usize>) -> Texts<'a> {
         self.batch.messages(self.places().body, rows)
@@ -124,7 +134,7 @@ impl<'a> RecordColumns<'a> {
 
     /// What a record says: the message within a structured body, else the whole body.
     pub fn message(&self, row: usize) -> Cow<'a, str> {
-        self.own_message(row).unwrap_or_else(|| Cow::Borrowed(self.body().value(row)))
+        self.own_message(row).unwrap_or_else(|| Cow::Borrowed(self.line(row)))
     }
 
     /// A record's message, unless that is simply its body. Parses a structured body, so call it once for a record.
@@ -132,7 +142,10 @@ impl<'a> RecordColumns<'a> {
         if self.signal == Signal::Spans {
             return None;
         }
-        match self.body().value(row) {
+        if let Some(message) = self.batch.shredded().and_then(|lines| lines.message(row)) {
+            return Some(Cow::Borrowed(message));
+        }
+        match self.line(row) {
             "" => MESSAGE_KEYS.iter().find_map(|key| self.string_attribute(row, key)),
             body => message_in_body(self.body_kind(row), body),
         }
@@ -140,8 +153,11 @@ impl<'a> RecordColumns<'a> {
 
     /// Reads the columns that [`RecordColumns::message`] uses.
     pub fn touch_message(&self) {
-        let offsets = self.body().value_offsets();
-        if self.body_kinds().is_some() && offsets.windows(2).any(|ends| ends[0] == ends[1]) {
+        let may_be_empty = match self.batch.shredded() {
+            Some(lines) => lines.load_other_messages(),
+            None => self.body().value_offsets().windows(2).any(|ends| ends[0] == ends[1]),
+        };
+        if self.body_kinds().is_some() && may_be_empty {
             MESSAGE_KEYS.iter().for_each(|key| self.batch.attribute_columns(key).for_each(drop));
             self.batch.rest();
         }
@@ -216,7 +232,7 @@ impl<'a> RecordColumns<'a> {
 
     /// The body of a record, as sent.
     pub fn body_value(&self, row: usize) -> Value {
-        let text = self.body().value(row);
+        let text = self.line(row);
         match self.body_kind(row) {
             ValueKind::Empty => Value::Empty,
             ValueKind::Str => Value::Str(text.into()),

@@ -217,7 +217,7 @@ impl<'a> PatternSummary<'a> {
 
 /// The message that a record's pattern is made of; `None` for a record that has neither a body nor a message.
 pub fn message_of<'a>(columns: RecordColumns<'a>, row: usize) -> Option<Cow<'a, str>> {
-    let body = || (columns.body_kind(row) != ValueKind::Empty).then(|| Cow::Borrowed(columns.body().value(row)));
+    let body = || (columns.body_kind(row) != ValueKind::Empty).then(|| Cow::Borrowed(columns.line(row)));
     columns.own_message(row).or_else(body)
 }
 

@@ -21,7 +21,7 @@ mod needle;
 pub use needle::ShapeNeedle;
 
 use crate::matcher::Needle;
-use crate::readings::Readings;
+use crate::readings::{Readings, has_escapes};
 use crate::shape_text::ShapeText;
 use crate::variable_form::VariableForm;
 use crate::word_keys::{key_of, marked_as_escaped};
@@ -71,6 +71,8 @@ pub struct ShapeMatcher {
 enum Decides {
     /// Always.
     Needles,
+    /// When the needle's occurrence in the text as written passes this test, or that in another reading.
+    Spelling(Arc<dyn Fn(&str) -> bool + Send + Sync>),
     /// When the judge says so.
     Judge(Arc<dyn Fn(ShapeText<'_>) -> Option<bool> + Send + Sync>),
 }
@@ -80,6 +82,14 @@ impl ShapeMatcher {
     pub fn new(needle: Needle<'_>) -> ShapeMatcher {
         let readings = Readings::All;
         ShapeMatcher { needles: vec![ShapeNeedle::new(needle, readings)], decides: Decides::Needles, readings }
+    }
+
+    /// For a search that matches only some spellings of the needle. `has_spelling` looks for one in a text as written.
+    pub fn of_spelling(
+        needle: Needle<'_>,
+        has_spelling: impl Fn(&str) -> bool + Send + Sync + 'static,
+    ) -> ShapeMatcher {
+        ShapeMatcher { decides: Decides::Spelling(Arc::new(has_spelling)), ..ShapeMatcher::new(needle) }
     }
 
     /// For a search that can match only texts with all of the needles in one of their readings. The first
@@ -131,7 +141,12 @@ impl ShapeMatcher {
         }
         match &self.decides {
             Decides::Needles if depends == 0 && !is_open => ShapeVerdict::Always,
-            Decides::Needles => ShapeVerdict::Depends(depends),
+            Decides::Spelling(has_spelling) if depends == 0 && !is_open => match has_spelling(shape.text()) {
+                true => ShapeVerdict::Always,
+                false if self.reads_variables() || has_escapes(shape.text().as_bytes()) => ShapeVerdict::Depends(0),
+                false => ShapeVerdict::Never,
+            },
+            Decides::Needles | Decides::Spelling(_) => ShapeVerdict::Depends(depends),
             // If the needles depend on variables whose forms are unknown, the variables decide.
             Decides::Judge(_) if depends != 0 && shape.forms().is_none() => ShapeVerdict::Depends(depends),
             Decides::Judge(judge) => match judge(shape) {
@@ -185,6 +200,7 @@ impl fmt::Debug for Decides {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
             Decides::Needles => "Needles",
+            Decides::Spelling(_) => "Spelling",
             Decides::Judge(_) => "Judge",
         })
     }

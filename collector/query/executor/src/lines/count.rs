@@ -1,16 +1,18 @@
 //! A range aggregation: for each series and window, a figure over its lines.
 //!
-//! There are three ways, from the fastest: rollups, where they know the filter and the labels; the columns of the labels,
-//! where the plan has no steps; and otherwise the entry of each match.
+//! There are four ways, from the fastest: rollups, where they know the filter and the labels; the columns of the labels,
+//! where the plan has no steps; the columns of shredded lines, where they can run the steps; and otherwise the entry of
+//! each match.
 
-use super::LineSteps;
+use super::label_columns::{LabelColumns, Selected};
 use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
+use super::{LineSteps, label_columns};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
 use crate::pipeline::{self, View, all_fields_of_filter, place_in, touch_fields};
 use crate::rollups::{self, CountedGroups};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
-use basics::Reservation;
+use basics::{Reservation, TextHash};
 use engine::KeyPlace;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use logql::{Grouping, Keys, LabelKind, LabelSource, Plan, RangeFunction, stream_labels};
@@ -92,7 +94,8 @@ fn finish(
     let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>)> = BTreeMap::new();
     for mut table in tables {
         for (labels, series) in table.series {
-            let Lines { cells, samples } = std::mem::take(&mut table.lines[series]);
+            table.lines[series].flush();
+            let Lines { cells, samples, .. } = std::mem::take(&mut table.lines[series]);
             guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len()))?;
             let all = joined.entry(labels).or_default();
             all.0.extend(cells);
@@ -126,14 +129,16 @@ const WORK_PER_LINE: usize = 32;
 /// The series that one worker has seen.
 #[derive(Default)]
 pub(super) struct Table {
-    series: HashMap<LabelSet, usize>,
+    series: HashMap<LabelSet, usize, TextHash>,
     lines: Vec<Lines>,
 }
 
 /// What is kept of the lines of a series: samples for a statistic, and otherwise cells.
 #[derive(Default)]
 struct Lines {
-    cells: HashMap<Cell, Figure>,
+    cells: HashMap<Cell, Figure, TextHash>,
+    /// The cell of the last line, and what has not been added to it yet.
+    last: Option<(Cell, Figure)>,
     samples: Vec<Sample>,
 }
 
@@ -160,21 +165,41 @@ impl Table {
         Ok(self.lines.len() - 1)
     }
 
+    #[inline]
     fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self.lines[series].cells.get_mut(&cell) {
-            Some(figure) => *figure = figure.and(Figure::of(value)),
-            None => {
-                held.take(2 * ENTRY_BYTES)?;
-                self.lines[series].cells.insert(cell, Figure::of(value));
-            }
+        let lines = &mut self.lines[series];
+        if let Some((_, figure)) = lines.last.as_mut().filter(|(last, _)| *last == cell) {
+            *figure = figure.and(Figure::of(value));
+            return Ok(());
         }
+        if !lines.cells.contains_key(&cell) {
+            held.take(2 * ENTRY_BYTES)?;
+        }
+        lines.flush();
+        lines.last = Some((cell, Figure::of(value)));
         Ok(())
+    }
+
+    fn add_sample(&mut self, series: usize, sample: Sample, held: &mut Held<'_>) -> Result<(), Stop> {
+        // The list grows by doubling, and is copied when the workers' tables are joined.
+        held.take(4 * size_of::<Sample>() as u64)?;
+        self.lines[series].samples.push(sample);
+        Ok(())
+    }
+}
+
+impl Lines {
+    fn flush(&mut self) {
+        if let Some((cell, more)) = self.last.take() {
+            self.cells.entry(cell).and_modify(|figure| *figure = figure.and(more)).or_insert(more);
+        }
     }
 }
 
 struct Counter<'a> {
     request: &'a CountRequest<'a>,
     steps: LineSteps,
+    columns: Option<LabelColumns>,
     /// The labels that are grouped by.
     sources: Vec<(&'a str, LabelSource)>,
     /// The fields that they are read from.
@@ -196,7 +221,9 @@ impl<'a> Counter<'a> {
                 fields.extend(own.iter().cloned());
             }
         }
-        Ok(Counter { request, steps: LineSteps::new(request.plan)?, sources, fields, table: Table::default() })
+        let needs_lines = matches!(request.function, RangeFunction::Bytes | RangeFunction::BytesRate);
+        let columns = label_columns(request.plan, Some(request.grouping).filter(|_| !needs_lines))?;
+        Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, table: Table::default() })
     }
 
     fn needs_entries(&self) -> bool {
@@ -211,11 +238,7 @@ impl<'a> Counter<'a> {
     fn take_rollups(&self, scan: &mut Scan, guard: &QueryGuard) -> Vec<CountedGroups> {
         let fields = all_fields_of_filter(&self.request.plan.filter);
         let Some(fields) = fields.filter(|_| self.counts_lines() && !self.needs_entries()) else { return Vec::new() };
-        let windows = self.request.windows;
-        let is_one = |times: TimeRange| {
-            let cell = windows.cell(times.start.0);
-            cell.is_some() && cell == windows.cell(times.end.0.saturating_sub(1))
-        };
+        let is_one = |times: TimeRange| self.request.windows.only_cell(times).is_some();
         rollups::take(scan, &[fields, self.fields.clone()].concat(), is_one, guard)
     }
 
@@ -311,10 +334,44 @@ impl<'a> Counter<'a> {
         Ok(())
     }
 
+    /// Adds the matches of a plan with steps.
+    fn add_steps(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (batch, counts_lines) = (matches.columns().batch(), self.counts_lines());
+        let Some(columns) = &mut self.columns else {
+            return self.add_entries(matches, &Selected::all(matches).undecided, held, guard);
+        };
+        let selected = columns.select(matches, held, guard)?;
+        if columns.steps.grouped.is_none() || selected.passed.is_empty() {
+            return self.add_entries(matches, &[selected.passed, selected.undecided].concat(), held, guard);
+        }
+        let cells = self.request.windows.cells(batch);
+        let positions = matches!(self.request.function, RangeFunction::OfEach(_)).then(|| batch.positions());
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        guard.spend(selected.passed.len() * WORK_PER_LINE)?;
+        for &row in &selected.passed {
+            let value = if counts_lines { Some(1.0) } else { columns.sample(&selected, row)? };
+            let Some((value, cell)) = value.zip(cells(row)) else { continue };
+            let series = columns.series(&selected, row, |labels| self.table.series(labels, held, guard))?;
+            match &positions {
+                Some(position) => self.table.add_sample(series, (position(row), value), held)?,
+                None => self.table.add(series, cell, value, held)?,
+            }
+        }
+        self.add_entries(matches, &selected.undecided, held, guard)
+    }
+
     #[expect(clippy::cast_precision_loss, reason = "a line has fewer than 2^52 bytes")]
-    fn add_entries(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+    fn add_entries(
+        &mut self,
+        matches: &Matches<'_>,
+        rows: &[usize],
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let CountRequest { grouping, function, windows, .. } = self.request;
-        for row in matches.rows() {
+        for &row in rows {
             let Some(cell) = windows.cell(matches.columns().batch().times()[row]) else { continue };
             let Some(record) = self.steps.record(matches, row, held, guard)? else { break };
             let Some(entry) = self.steps.entry(&record, guard)? else { continue };
@@ -336,9 +393,7 @@ impl<'a> Counter<'a> {
             });
             let series = self.table.series(labels.map(|(name, value, _)| (name, value)), held, guard)?;
             if let RangeFunction::OfEach(_) = function {
-                // The list grows by doubling, and is copied when the workers' tables are joined.
-                held.take(4 * size_of::<Sample>() as u64)?;
-                self.table.lines[series].samples.push((record.position, value));
+                self.table.add_sample(series, (record.position, value), held)?;
             } else {
                 self.table.add(series, cell, value, held)?;
             }
@@ -349,6 +404,10 @@ impl<'a> Counter<'a> {
 
 impl Accumulator for Counter<'_> {
     fn touch(&self, columns: RecordColumns<'_>) {
+        // Steps read what they need, and check for damage themselves.
+        if self.needs_entries() {
+            return;
+        }
         touch_fields(columns, &[Field::Time, Field::Service]);
         touch_fields(columns, &self.fields);
         columns.severity();
@@ -358,11 +417,7 @@ impl Accumulator for Counter<'_> {
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        if self.needs_entries() {
-            self.add_entries(matches, held, guard)
-        } else {
-            self.add_columns(matches, held, guard)
-        }
+        if self.needs_entries() { self.add_steps(matches, held, guard) } else { self.add_columns(matches, held, guard) }
     }
 }
 

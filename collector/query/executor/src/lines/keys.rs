@@ -11,7 +11,7 @@ use record_store::{RecordColumns, Snapshot};
 use std::sync::Arc;
 
 /// The cost of comparing one key with the labels.
-const WORK_PER_KEY: usize = 32;
+pub(super) const WORK_PER_KEY: usize = 32;
 
 /// Returns the keys of these labels among the records of a range.
 pub fn label_keys<'n>(

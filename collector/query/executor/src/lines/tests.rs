@@ -1,11 +1,15 @@
-//! The filter of a plan, its steps and the three ways of counting must all agree with what entries show.
+//! The filter of a plan, its steps and the four ways of counting must all agree with what entries show.
 
 use super::*;
-use crate::tests::fixture::{NOW, dataset, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, text};
+use crate::tests::fixture::{
+    NOW, dataset, exact, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, text,
+};
+use crate::tests::shredded::shredded_dataset;
 use filter::CutShort;
 use logql::{Grouping, LogQuery, Query, RangeFunction, Statistic};
 use model::{Severity, Stream};
 use proptest::prelude::*;
+use proptest::sample::select;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -317,6 +321,97 @@ mod suite_proofs {
                 is_forward: false,
             };
             assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
+        }
+    }
+}
+
+/// Parsers, and stages on the labels that the lines of [`shredded_dataset`] give.
+fn parsing_stages() -> impl Strategy<Value = String> {
+    let parsers = [
+        "json",
+        "json",
+        "logfmt",
+        "logfmt --strict",
+        "json | logfmt | drop __error__",
+        "json a=`a.b`, b, msg=`a`",
+        "json a=`[\"a.b\"]`",
+        "json a=`a[0]`",
+        "logfmt a=`b`, level",
+        "json | drop a",
+        "json | __error__=``",
+    ];
+    let tests = [
+        "=`u7`",
+        "=`5`",
+        "=`1.50`",
+        "=``",
+        "!=``",
+        "!=`true`",
+        "=~`.*5.*`",
+        ">=5",
+        "<2",
+        ">1s",
+        "=`01010101010101010101010101010101`",
+    ];
+    let filter = (select(LABELS), select(tests.to_vec())).prop_map(|(label, test)| format!(" | {label}{test}"));
+    let filters = proptest::collection::vec(filter, 0..3);
+    (select(parsers.to_vec()), filters).prop_map(|(parser, filters)| format!("| {parser}{}", filters.concat()))
+}
+
+const LABELS: &[&str] = &["a", "b", "a_b", "A", "msg", "level", "code", "code_extracted", "trace_id", "service_name"];
+
+/// The series of a metric query in windows of 8 ns.
+fn series_of(snapshot: &Snapshot, query: &str) -> Vec<String> {
+    let Query::Metric(metric) = logql::parse(query, |text| Ok(text.to_owned())).unwrap().query else {
+        panic!("{query}")
+    };
+    let logql::RangeQuery { logs, function, grouping, .. } = &metric.ranges[0];
+    let (keys, step) = (&logql::Keys::default(), Duration::from_nanos(8));
+    let windows = Windows { first_end: Timestamp(0), step, count: 40, length: step };
+    let request =
+        CountRequest { plan: &logs.plan(keys), grouping, keys, function: *function, windows, range: TimeRange::ALL };
+    let result = count_lines(snapshot, &request, &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None);
+    let shown =
+        |values: &[(u32, f64)]| exact(&Vec::from_iter(values.iter().map(|(window, value)| (window, value + 0.0))));
+    result.series.iter().map(|(labels, values)| format!("{labels:?} {}", shown(values))).collect()
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
+
+    #[test]
+    fn parsers_give_the_same_on_shredded_lines_as_on_entries(
+        dataset in shredded_dataset(),
+        queries in proptest::collection::vec((parsing_stages(), select(LABELS), select(LABELS), any::<bool>()), 16),
+    ) {
+        // No steps run on columns after a stage that is no parser.
+        let both = |query: String| [query.clone(), query.replace("{} ", "{} | drop none ")];
+        for (stages, one, other, flag) in queries {
+            let [got, want] = both(format!("{{}} {stages}")).map(|query| found(&dataset.snapshot, &query, 5, flag));
+            prop_assert_eq!(got, want, "{}", stages);
+            let function = if flag { "max" } else { "last" };
+            for query in [
+                format!("sum by ({one}, {other}) (count_over_time({{}} {stages} [1s]))"),
+                format!("{function}_over_time({{}} {stages} | unwrap {one} | __error__=`` [1s]) by ({other})"),
+            ] {
+                let [got, want] = both(query.clone()).map(|query| series_of(&dataset.snapshot, &query));
+                prop_assert_eq!(got, want, "{}", query);
+            }
+        }
+    }
+}
+
+#[test]
+fn filters_on_parsed_labels_read_no_shredded_lines() {
+    for (parser, line) in [("json", r#"{"user":{"id":"uN"},"took":N}"#), ("logfmt", "user.id=uN took=N")] {
+        let records = (0..30).map(|number| record(&line.replace('N', &number.to_string())));
+        let snapshot = sealed_snapshot_of(&Vec::from_iter(records));
+        for (filter, want) in [("user_id=`u7`", 1), ("took>=20", 10)] {
+            let plan = &plan_of(&snapshot, &format!("{{}} | {parser} | {filter}"));
+            let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
+            let result = lines(&snapshot, &request, &patient_guard()).unwrap();
+            assert_eq!((result.records.len(), result.work.groups_with_texts), (want, 0), "{parser} {filter}");
         }
     }
 }

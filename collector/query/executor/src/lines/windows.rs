@@ -38,6 +38,18 @@ impl Windows {
         TimeRange { start: after_first.saturating_sub(self.length), end }
     }
 
+    /// The cell of each record of a batch. Its times are read only if they are not all in one cell.
+    pub(super) fn cells(self, batch: &engine::Batch) -> impl Fn(usize) -> Option<Cell> {
+        let only = self.only_cell(batch.time_range());
+        let times = if only.is_some() { &[] } else { batch.times() };
+        move |row| only.or_else(|| self.cell(times[row]))
+    }
+
+    /// The cell that holds all of these times.
+    pub(super) fn only_cell(&self, times: TimeRange) -> Option<Cell> {
+        self.cell(times.start.0).filter(|cell| Some(*cell) == self.cell(times.end.0.saturating_sub(1)))
+    }
+
     /// `None` for a time that is in no window.
     pub(super) fn cell(&self, time: i64) -> Option<Cell> {
         let nanos = |duration: Duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);

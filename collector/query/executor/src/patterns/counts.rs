@@ -199,7 +199,7 @@ impl Reader<'_> {
                     None => {
                         let list = list.get_or_insert_with(|| group.small_shape_list()).as_ref();
                         let text = list.and_then(|list| list.get(number as usize));
-                        let text = text.unwrap_or_else(|| shape_of(&mut self.splitter, columns.body().value(row)));
+                        let text = text.unwrap_or_else(|| shape_of(&mut self.splitter, columns.line(row)));
                         if matches.is_damaged() {
                             break;
                         }
@@ -210,7 +210,7 @@ impl Reader<'_> {
             }
             if shape == STRUCTURED {
                 let Some(message) = message_of(columns, row) else { continue };
-                guard.spend(columns.body().value_length(row).unsigned_abs() as usize)?;
+                guard.spend(columns.message_work(row))?;
                 shape = self.tally.shape(shape_of(&mut self.splitter, &message), held)?;
             }
             self.found.push((row, shape));

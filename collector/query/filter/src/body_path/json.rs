@@ -85,6 +85,11 @@ fn key_length(key: &str, wanted: &str, syntax: Syntax) -> Option<usize> {
     wanted.starts_with(key).then_some(key.len())
 }
 
+/// The value that a text from a file is. Its nesting is checked, because building a value recurses.
+pub(super) fn checked(text: &str) -> Option<JsonValue<'_>> {
+    json::is_value(text).then(|| found(text))?
+}
+
 fn found(value: &str) -> Option<JsonValue<'_>> {
     Some(match value.as_bytes().first()? {
         b'n' => JsonValue::Null,

@@ -46,6 +46,22 @@ impl<'a> Strings<'a> {
         self.nulls().is_none_or(|nulls| nulls.is_valid(row))
     }
 
+    /// The strings that [`Strings::code`] indexes.
+    #[inline]
+    pub fn texts(&self) -> &'a StringArray {
+        let (Strings::Each(texts) | Strings::Distinct { values: texts, .. }) = *self;
+        texts
+    }
+
+    /// The index of the string of a record that has one. Records with the same index have the same string.
+    #[inline]
+    pub fn code(&self, row: usize) -> usize {
+        match *self {
+            Strings::Each(_) => row,
+            Strings::Distinct { numbers, .. } => place(numbers.value(row)),
+        }
+    }
+
     /// The string of a record that has one.
     #[inline]
     pub fn value(&self, row: usize) -> &'a str {

@@ -85,7 +85,8 @@ impl<'a> StringColumn<'a> {
     /// each of the texts. `None` when the column is in memory, or must be read.
     pub fn equal_to(self, texts: &[Box<str>]) -> Option<BooleanBuffer> {
         let index = self.batch.attribute_layout().first_typed + self.number;
-        self.batch.group().filter(|_| !self.batch.has_read(index))?.equal_to(index, texts)
+        let group = self.batch.group().filter(|_| !self.batch.has_read(index))?;
+        group.equal_in(group.file_layout().of_batch_column(index), texts)
     }
 
     /// Its strings, by record.

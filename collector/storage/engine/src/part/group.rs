@@ -15,6 +15,7 @@ use crate::part::rollup::KeyPlace;
 use crate::part::schema::FileLayout;
 use crate::part::text_pages::TextPages;
 use crate::part::thrift::Unfamiliar;
+use crate::shred::{BodyKey, Spelling};
 use arrow_array::{
     Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
     UInt8Array, UInt32Array, new_null_array,
@@ -113,6 +114,13 @@ impl StoredGroup {
         self.contents.key_place(key).unwrap_or(KeyPlace::Anywhere)
     }
 
+    /// False when no record of its part has an attribute of its own whose key passes the test.
+    pub fn may_have_key(&self, test: &dyn Fn(&str) -> bool) -> bool {
+        let Ok(others) = self.contents.other_keys() else { return true };
+        self.contents.typed.iter().any(|typed| test(&typed.key))
+            || others.as_ref().as_ref().is_none_or(|others| others.iter().any(test))
+    }
+
     /// True when all values of a key are strings in one column, so that the word set of values covers them.
     pub fn has_strings_in_column_only(&self, key: &str) -> bool {
         let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
@@ -203,25 +211,25 @@ impl StoredGroup {
     /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
     /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
-        let (leaf, column) = self.whole_leaf(index)?;
+        let (leaf, column) = self.whole_leaf(self.file_layout().of_batch_column(index))?;
         column.dictionary_page_offset()?;
         let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
         let records = self.all_records();
         FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct().ok()?
     }
 
-    /// For each record whether its string in a column of the batch is one of these. `None` after an error, which reading
+    /// For each record whether its string in a column of the file is one of these. `None` after an error, which reading
     /// the column will report.
-    pub(crate) fn equal_to(&self, index: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
-        let (leaf, column) = self.whole_leaf(index)?;
+    pub(crate) fn equal_in(&self, root: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
+        let (leaf, column) = self.whole_leaf(root)?;
         let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
         let records = self.all_records();
         FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.equal_to(texts).ok()
     }
 
-    /// The leaf of a column of the batch, and its chunk's metadata; `None` for lists, and when only some records are read.
-    fn whole_leaf(&self, index: usize) -> Option<(usize, &ColumnChunkMetaData)> {
-        let leaves = self.contents.leaves.get(self.contents.file_layout.of_batch_column(index))?;
+    /// The leaf of a column of the file, and its chunk's metadata; `None` for lists, and when only some records are read.
+    fn whole_leaf(&self, root: usize) -> Option<(usize, &ColumnChunkMetaData)> {
+        let leaves = self.contents.leaves.get(root)?;
         let group = self.contents.metadata.metadata().row_group(self.number);
         (self.only.is_none() && leaves.len() == 1).then(|| (leaves.start, group.column(leaves.start)))
     }
@@ -349,6 +357,74 @@ impl StoredGroup {
             Some(batch) => Ok(batch.column(0).clone()),
             None => Err(PartError::malformed(&contents.path, "a row group has no records")),
         }
+    }
+}
+
+/// The columns of shredded lines. They are numbered as in [`StoredGroup::body_keys`].
+impl StoredGroup {
+    /// The memory that they take when they are loaded, roughly.
+    pub fn shredded_bytes(&self) -> u64 {
+        let used = (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0);
+        let chunks = used.map(|column| self.body_root(column)).chain([self.skeleton_root()]);
+        let unpacked = chunks.filter_map(|root| Some(self.chunk_of(root)?.uncompressed_size().unsigned_abs()));
+        unpacked
+            .map(|bytes| bytes.min(self.text_bytes()) + (self.all_records() * size_of::<u64>()) as u64)
+            .fold(0, u64::saturating_add)
+    }
+
+    pub(crate) fn body_keys(&self) -> &[BodyKey] {
+        &self.contents.body
+    }
+
+    /// The column of the file that holds the skeletons.
+    pub(crate) fn skeleton_root(&self) -> usize {
+        self.file_layout().first_typed() + self.contents.typed.len()
+    }
+
+    pub(crate) fn body_root(&self, column: usize) -> usize {
+        self.skeleton_root() + 1 + column
+    }
+
+    /// How many of all its records have a value in a column, by the footer.
+    pub(crate) fn body_value_count(&self, column: usize) -> u64 {
+        self.value_count(self.body_root(column))
+    }
+
+    /// True when each record with fields has a value in one of these columns of one path.
+    pub(crate) fn is_covered_by(&self, columns: &[usize]) -> bool {
+        columns.iter().map(|column| self.body_value_count(*column)).sum::<u64>()
+            == self.value_count(self.skeleton_root())
+    }
+
+    /// How the strings of a column are spelled. Without the index, they may have escapes.
+    pub(crate) fn spelling(&self, column: usize) -> Spelling {
+        let stored = self.contents.spellings(self.number).ok().and_then(|spellings| spellings.get(column).copied());
+        let known = [Spelling::Literal, Spelling::Referring].into_iter().find(|known| stored == Some(*known as u8));
+        known.unwrap_or(Spelling::Escaped)
+    }
+
+    /// Reads a column of the file that must have this type.
+    pub(crate) fn read_as(&self, root: usize, expected: &DataType) -> Result<ArrayRef, PartError> {
+        let is_right = |column: &ArrayRef| is_same_type(column.data_type(), expected) && column.len() == self.records();
+        let column = Some(self.read(root, None)?).filter(is_right);
+        column.ok_or_else(|| self.malformed(&format!("column {root} is not of type {expected}")))
+    }
+
+    pub(crate) fn malformed(&self, what: &str) -> PartError {
+        PartError::malformed(&self.contents.path, what)
+    }
+
+    pub(crate) fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    fn value_count(&self, root: usize) -> u64 {
+        let nulls = self.chunk_of(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
+        (self.all_records() as u64).saturating_sub(nulls.unwrap_or(0))
+    }
+
+    fn chunk_of(&self, root: usize) -> Option<&ColumnChunkMetaData> {
+        self.contents.metadata.metadata().row_group(self.number).columns().get(self.contents.leaves.get(root)?.start)
     }
 }
 

@@ -51,6 +51,8 @@ pub(crate) enum Section {
     SummaryPieces,
     /// One table of the summary of a piece.
     SummaryTable,
+    /// Which columns of a row group's shredded lines have escapes or references.
+    Spellings,
 }
 
 impl Section {
@@ -76,6 +78,7 @@ impl Section {
             Section::OtherKeys => "keys without a column",
             Section::SummaryPieces => "list of summaries",
             Section::SummaryTable => "table of a summary",
+            Section::Spellings => "spellings of fields",
         }
     }
 }

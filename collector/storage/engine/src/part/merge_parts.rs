@@ -15,7 +15,7 @@
 //!
 //! Start at [`merge_parts`].
 
-use crate::attributes::{KeyCounts, TypedKey};
+use crate::attributes::KeyCounts;
 use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::limits::{ATTRIBUTE_COLUMNS_MAX, PART_RECORDS_PER_VALUE_MAX};
@@ -24,11 +24,13 @@ use crate::part::gather::Gatherer;
 use crate::part::group::StoredGroup;
 use crate::part::left_out::LeftOut;
 use crate::part::open::Part;
+use crate::part::schema::ColumnKeys;
 use crate::part::selection::Selection;
 use crate::part::splice::spliced;
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::words::{Lettered, WordReader};
 use crate::part::write::{LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, WrittenPart, costs, next_group};
+use crate::shred::BodyKeyCounts;
 use basics::{Disk, ErrorClass, error_chain};
 use std::path::Path;
 use std::sync::Arc;
@@ -90,8 +92,7 @@ pub(crate) fn merge_parts<'a>(
     }
     let mut groups = groups_in_order(inputs)?;
     groups.retain(|source| !selection.skips(&source.group));
-    let typed = typed_keys(&groups, layout, selection, is_stopped)?;
-    let typed = layout.spellings().keep(typed, ATTRIBUTE_COLUMNS_MAX);
+    let keys = column_keys(&groups, layout, selection, is_stopped)?;
     let mut shapes = shapes(inputs, &left_out, settings.shapes)?;
     let shape_numbers = shape_numbers(inputs, &mut shapes)?;
     join_forms(inputs, &left_out, &shape_numbers, &mut shapes)?;
@@ -99,7 +100,7 @@ pub(crate) fn merge_parts<'a>(
     texts.extend((0..).map_while(|number| shapes.text(number)).map(str::to_owned));
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir)).map_err(MergeFailure::Output)?;
-    let writer = PartWriter::create(disk, dir, layout, typed, &texts, settings).map_err(MergeFailure::Output)?;
+    let writer = PartWriter::create(disk, dir, layout, keys, &texts, settings).map_err(MergeFailure::Output)?;
     let mut merging = Merging {
         layout,
         settings,
@@ -180,23 +181,37 @@ fn groups_in_order(inputs: &[&Part]) -> Result<Vec<InputGroup>, MergeFailure> {
 }
 
 /// The keys that get columns.
-fn typed_keys(
+fn column_keys(
     sources: &[InputGroup],
     layout: &Layout,
     selection: Selection<'_>,
     is_stopped: &dyn Fn() -> bool,
-) -> Result<Vec<TypedKey>, MergeFailure> {
-    let mut counts = KeyCounts::default();
+) -> Result<ColumnKeys, MergeFailure> {
+    let (mut counts, mut body_counts) = (KeyCounts::default(), BodyKeyCounts::default());
     for source in sources {
         go_on(is_stopped)?;
         let batch = source.group.clone().open();
-        match selection.staying(layout, &batch) {
+        let stays = selection.staying(layout, &batch);
+        for (column, key) in source.group.body_keys().iter().enumerate() {
+            let count = match stays.as_ref().zip(batch.shredded()).map(|(stays, lines)| (stays, lines.values(column))) {
+                Some((stays, values)) => {
+                    (0..stays.len()).filter(|row| stays[*row] && values.is_present(*row)).count() as u64
+                }
+                None => source.group.body_value_count(column),
+            };
+            body_counts.add(&key.path, key.kind, count);
+        }
+        match stays {
             Some(stays) => counts.add_some(&batch, &|row| stays[row]),
             None => counts.add(&batch),
         }
         sound(source.input, &batch)?;
     }
-    Ok(counts.frequent(PART_RECORDS_PER_VALUE_MAX))
+    Ok(ColumnKeys {
+        typed: layout.spellings().keep(counts.frequent(PART_RECORDS_PER_VALUE_MAX), ATTRIBUTE_COLUMNS_MAX),
+        // A field keeps its column while there is room, since a row group that loses one must be repacked.
+        body: body_counts.frequent(u64::MAX, layout.body_spellings()),
+    })
 }
 
 fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {

@@ -15,12 +15,13 @@ use crate::part::group_facts::{self, GroupFacts};
 use crate::part::index_cache::{Cached, IndexCache};
 use crate::part::index_file::{IndexReader, Section, check, number, read_at};
 use crate::part::rollup::{KeyPlace, OtherKeys, Rollup};
-use crate::part::schema::{FileLayout, reading_schema, typed_keys};
+use crate::part::schema::{ColumnKeys, FileLayout, reading_schema};
 use crate::part::stream_numbers;
 use crate::part::summary::{StoredPiece, decode_pieces};
 use crate::part::thrift::is_whole_struct;
 use crate::part::write::PartFiles;
 use crate::part::{INDEX_FILE, RECORDS_FILE};
+use crate::shred::BodyKey;
 use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
 use bytes::{Buf, Bytes};
 use model::Stream;
@@ -58,6 +59,7 @@ pub(crate) struct Contents {
     /// For each column of the schema its leaves.
     pub(crate) leaves: Vec<Range<usize>>,
     pub(crate) typed: Arc<[TypedKey]>,
+    pub(crate) body: Arc<[BodyKey]>,
     pub(crate) streams: Arc<[Arc<Stream>]>,
     pub(crate) groups: Vec<GroupFacts>,
     pub(crate) index: IndexReader,
@@ -84,6 +86,7 @@ struct GroupWords {
     letters: Cached<Option<LetterTrigrams>>,
     value_letters: Cached<Option<LetterTrigrams>>,
     characters: Cached<Option<ColumnCharacters>>,
+    spellings: Cached<Vec<u8>>,
 }
 
 impl std::fmt::Debug for Part {
@@ -164,6 +167,11 @@ impl Part {
         Ok(self.contents()?.typed.clone())
     }
 
+    /// The fields of bodies that have columns, in the order of the file.
+    pub(crate) fn body_keys(&self) -> Result<Arc<[BodyKey]>, PartError> {
+        Ok(self.contents()?.body.clone())
+    }
+
     /// Calls `each` with the text of every shape, in the order of their numbers.
     pub(crate) fn for_each_shape(&self, each: &mut dyn FnMut(&str)) -> Result<(), PartError> {
         let contents = self.contents()?;
@@ -194,6 +202,7 @@ impl Part {
             drop(contents.letters(group));
             drop(contents.value_letters(group));
             drop(contents.characters(group));
+            drop(contents.spellings(group));
         }
         // Rollups by attribute are quick to read on demand, and would evict word sets.
         if let Ok(rollup) = contents.rollup(&self.layout, None) {
@@ -297,8 +306,9 @@ impl Part {
         let entries = metadata.metadata().file_metadata().key_value_metadata();
         let entries = entries.map(Vec::as_slice).unwrap_or_default();
         let checksums = ChunkChecksums::read(entries, group_count, leaf_count, &path)?;
-        let typed = metadata.schema().fields().get(file_layout.first_typed()..).and_then(typed_keys);
-        let typed = typed.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
+        let keys = metadata.schema().fields().get(file_layout.first_typed()..).and_then(ColumnKeys::of);
+        let ColumnKeys { typed, body } =
+            keys.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
         let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
         let groups = group_facts::decode(&index.required(Section::Groups, 0)?)
             .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is truncated"))?;
@@ -325,6 +335,7 @@ impl Part {
             file_layout,
             leaves,
             typed: typed.into(),
+            body: body.into(),
             streams: streams.into(),
             group_words: groups.iter().map(|_| GroupWords::default()).collect(),
             groups,
@@ -432,6 +443,15 @@ impl Contents {
         })
     }
 
+    /// The number of the spelling of each column of a row group's bodies; empty where the index lacks them.
+    pub(crate) fn spellings(&self, group: usize) -> Result<Arc<Vec<u8>>, PartError> {
+        self.group_words[group].spellings.get(&self.cache(), || {
+            let bytes = self.told(self.index.section(Section::Spellings, u32::try_from(group).unwrap_or(u32::MAX)))?;
+            let length = bytes.as_ref().map_or(0, Vec::len) as u64;
+            Ok((bytes.unwrap_or_default(), length))
+        })
+    }
+
     /// The distinct shapes.
     pub(crate) fn shapes(&self) -> Result<Arc<ShapeIndex>, PartError> {
         self.shapes.get(&self.cache(), || {
@@ -522,7 +542,7 @@ impl Contents {
     }
 
     /// The keys without a column; `None` when they were too many to be listed.
-    fn other_keys(&self) -> Result<Arc<Option<OtherKeys>>, PartError> {
+    pub(crate) fn other_keys(&self) -> Result<Arc<Option<OtherKeys>>, PartError> {
         self.other_keys.get(&self.cache(), || {
             let Some(bytes) = self.told(self.index.section(Section::OtherKeys, 0))? else { return Ok((None, 0)) };
             let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");

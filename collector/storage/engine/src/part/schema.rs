@@ -2,13 +2,15 @@
 //!
 //! In order: `time`, `sequence`, `stream` (number in the part), `service`, `resource` and `scope` (the stream as text,
 //! for other programs and for rebuilding the index), the signal's own, `shape` where there is a message, `order` and
-//! `rest` and the typed attributes as in a batch.
+//! `rest` and the typed attributes as in a batch, and last the columns of shredded lines.
 
 use crate::attributes::TypedKey;
 use crate::batch::typed_field;
 use crate::layout::{COMMON_COLUMNS, Layout, Storage};
+use crate::limits::BODY_COLUMNS_MAX;
 use crate::part::pack::PAGE_BYTES;
 use crate::part::text_pages::MESSAGE_PAGE_RECORDS;
+use crate::shred::{BodyKey, SKELETON_COLUMN};
 use arrow_schema::{DataType, Field, FieldRef, Schema, TimeUnit};
 use model::ValueKind;
 use parquet::basic::{Compression, Encoding, ZstdLevel};
@@ -68,8 +70,30 @@ impl FileLayout {
     }
 }
 
-/// The schema of a file with these typed attributes.
-pub(crate) fn arrow_schema(layout: &Layout, typed: &[TypedKey]) -> Schema {
+/// The attributes and the fields of bodies that have columns in a file.
+#[derive(Debug, Default)]
+pub(crate) struct ColumnKeys {
+    pub(crate) typed: Vec<TypedKey>,
+    pub(crate) body: Vec<BodyKey>,
+}
+
+impl ColumnKeys {
+    /// Reads the last columns of a file; `None` when they are not such as this program writes.
+    pub(crate) fn of(fields: &[FieldRef]) -> Option<ColumnKeys> {
+        let mut halves = fields.splitn(2, |field| field.name() == SKELETON_COLUMN);
+        let typed = typed_keys(halves.next()?)?;
+        let body: Vec<_> = halves.flatten().map(|field| BodyKey::of_column(field.name())).collect::<Option<_>>()?;
+        (body.len() <= BODY_COLUMNS_MAX).then_some(ColumnKeys { typed, body })
+    }
+
+    fn fields(&self) -> impl Iterator<Item = Field> {
+        let skeleton = (!self.body.is_empty()).then(|| Field::new(SKELETON_COLUMN, DataType::Utf8, true));
+        self.typed.iter().map(typed_field).chain(skeleton).chain(self.body.iter().map(BodyKey::field))
+    }
+}
+
+/// The schema of a file with these keys.
+pub(crate) fn arrow_schema(layout: &Layout, keys: &ColumnKeys) -> Schema {
     let words = |name: &str, is_nullable| {
         let data_type = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
         Arc::new(Field::new(name, data_type, is_nullable))
@@ -87,7 +111,7 @@ pub(crate) fn arrow_schema(layout: &Layout, typed: &[TypedKey]) -> Schema {
         fields.push(Arc::new(Field::new("shape", DataType::UInt32, true)));
     }
     fields.extend(layout.attribute_fields().iter().cloned());
-    fields.extend(typed.iter().map(|typed| Arc::new(typed_field(typed))));
+    fields.extend(keys.fields().map(Arc::new));
     Schema::new(fields)
 }
 
@@ -106,7 +130,7 @@ pub(crate) fn reading_schema(file: &Schema, first_typed: usize) -> Schema {
 /// How each column is packed, unless another form suits its values better ([`form`]).
 ///
 /// [`form`]: crate::part::pack::form
-pub(crate) fn properties(layout: &Layout, typed: &[TypedKey], zstd_level: i32) -> WriterProperties {
+pub(crate) fn properties(layout: &Layout, keys: &ColumnKeys, zstd_level: i32) -> WriterProperties {
     let level = ZstdLevel::try_new(zstd_level).unwrap_or_default();
     let path = |name: &str| ColumnPath::new(vec![name.to_owned()]);
     let mut builder = WriterProperties::builder()
@@ -143,15 +167,14 @@ pub(crate) fn properties(layout: &Layout, typed: &[TypedKey], zstd_level: i32) -
         };
     }
     builder = builder.set_column_data_page_row_count_limit(path("order"), PAGE_RECORDS);
-    for typed in typed {
-        let path = path(typed_field(typed).name());
-        builder = builder.set_column_data_page_row_count_limit(path, PAGE_RECORDS);
+    for field in keys.fields() {
+        builder = builder.set_column_data_page_row_count_limit(path(field.name()), PAGE_RECORDS);
     }
     builder.build()
 }
 
 /// The typed attributes that a file's columns name; `None` when a name is not one that this program writes.
-pub(crate) fn typed_keys(fields: &[FieldRef]) -> Option<Vec<TypedKey>> {
+fn typed_keys(fields: &[FieldRef]) -> Option<Vec<TypedKey>> {
     let keys = fields.iter().map(|field| {
         let (kind, key) = field.name().split_once(':')?;
         let kind = match kind {

@@ -2,10 +2,11 @@
 //!
 //! Parts of one day mostly follow each other in time, so most row groups of a merge overlap no record of another input.
 //! Their column chunks are copied. Only the columns that hold numbers local to a part are rewritten: streams, shapes,
-//! and which column holds an attribute.
+//! skeletons, and which column holds an attribute.
 //!
 //! Start at [`spliced`].
 
+use crate::attributes::Strings;
 use crate::attributes::{places_in, renumbered};
 use crate::batch::{Batch, typed_field};
 use crate::layout::{COMMON_COLUMNS, Layout};
@@ -18,7 +19,8 @@ use crate::part::records_file::{Column, PackedChunk};
 use crate::part::rollup::CountedColumns;
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::write::PartWriter;
-use arrow_array::{ArrayRef, UInt32Array, new_null_array};
+use crate::shred::{BodyKey, Skeleton, Spelling};
+use arrow_array::{ArrayRef, DictionaryArray, StringArray, UInt32Array, new_null_array};
 use std::sync::Arc;
 
 /// A row group, ready to be written.
@@ -60,6 +62,7 @@ pub(crate) fn spliced(
             None => return Ok(None),
         },
     };
+    let Some((shredded, spellings)) = shredded_columns(group, batch, &writer.body)? else { return Ok(None) };
     let stream_column = stream_column(batch, streams);
     let order = renumbered(batch, &places);
     if batch.damage().is_some() {
@@ -98,7 +101,8 @@ pub(crate) fn spliced(
             None => Column::New(new_null_array(typed_field(key).data_type(), batch.len())),
         });
     }
-    let mut words = Vec::new();
+    columns.extend(shredded);
+    let mut words = Vec::from_iter((!spellings.is_empty()).then_some((Section::Spellings, spellings)));
     for section in WORDS {
         words.extend(group.index_section(section)?.map(|bytes| (section, bytes)));
     }
@@ -108,6 +112,52 @@ pub(crate) fn spliced(
         words.push((Section::Characters, characters.placed(&places, typed.len()).encode()));
     }
     Ok(Some(Spliced { columns, facts: group.facts(), words, counted, shapes: shape_column }))
+}
+
+/// The skeletons and the columns of fields, and the spellings of the latter.
+type ShreddedColumns = (Vec<Column>, Vec<u8>);
+
+/// The columns of shredded lines for a part with these keys; `None` when a value would lose its column.
+fn shredded_columns(
+    group: &StoredGroup,
+    batch: &Batch,
+    keys: &[BodyKey],
+) -> Result<Option<ShreddedColumns>, PartError> {
+    let places: Vec<Option<usize>> =
+        group.body_keys().iter().map(|own| keys.iter().position(|key| key == own)).collect();
+    if places.iter().enumerate().any(|(own, place)| place.is_none() && group.body_value_count(own) > 0) {
+        return Ok(None);
+    }
+    let mut columns = Vec::from_iter((!keys.is_empty()).then(|| Column::New(skeletons(batch, &places))));
+    let mut spellings = Vec::new();
+    for (number, key) in keys.iter().enumerate() {
+        let own = places.iter().position(|place| *place == Some(number));
+        spellings.push(own.map_or(Spelling::Literal, |own| group.spelling(own)) as u8);
+        columns.push(match own {
+            Some(own) => Column::Packed(packed(group, group.body_root(own))?),
+            None => Column::New(new_null_array(&key.kind.data_type(), batch.len())),
+        });
+    }
+    Ok(Some((columns, spellings)))
+}
+
+/// The skeletons with the new numbers of their columns. Lines from a part without skeletons stay text.
+fn skeletons(batch: &Batch, places: &[Option<usize>]) -> ArrayRef {
+    let Some(lines) = batch.shredded() else { return Arc::new(StringArray::from(vec![""; batch.len()])) };
+    let mut skeleton = Skeleton::default();
+    let renumbered = lines.skeletons().texts().iter().map(|format| {
+        lines.read_skeleton(format?, &mut skeleton);
+        for placeholder in &mut skeleton.placeholders {
+            // Only a damaged skeleton names a column without values, and it stays invalid.
+            placeholder.column = places[placeholder.column].unwrap_or(usize::MAX);
+        }
+        Some(skeleton.format())
+    });
+    let formats = Arc::new(renumbered.collect::<StringArray>());
+    match lines.skeletons() {
+        Strings::Each(_) => formats,
+        Strings::Distinct { numbers, .. } => Arc::new(DictionaryArray::new(numbers.clone(), formats)),
+    }
 }
 
 /// The chunks of a column of the file.

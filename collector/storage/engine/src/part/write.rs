@@ -5,7 +5,8 @@ use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET,
-    PART_RECORDS_PER_VALUE_MAX, SHAPES_SHARE_OF_BUDGET, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
+    LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET, SUMMARY_BYTES,
+    SUMMARY_SHARE_OF_BUDGET,
 };
 use crate::overhang::Overhang;
 use crate::part::column_characters::ColumnCharacters;
@@ -15,12 +16,15 @@ use crate::part::group_facts::{self, GroupFacts};
 use crate::part::index_file::{IndexWriter, Section};
 use crate::part::records_file::{FileFacts, RecordsWriter};
 use crate::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
-use crate::part::schema::{FileLayout, arrow_schema, properties};
+use crate::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
 use crate::part::splice::Spliced;
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::summary::SummaryWriter;
 use crate::part::words::{GroupWords, Lettered, UNSHAPED, WordReader};
 use crate::part::{INDEX_FILE, RECORDS_FILE};
+use crate::shred::{BodyKey, BodyKeyCounts, Referenced, Shredded, count_keys, shred};
+use arrow_array::cast::AsArray;
+use arrow_array::types::TimestampNanosecondType;
 use basics::Disk;
 use model::TimeRange;
 use std::ops::Range;
@@ -151,6 +155,7 @@ pub fn write_part(
         return Ok(None);
     }
     let typed = layout.spellings().keep(typed_keys(batches, range), ATTRIBUTE_COLUMNS_MAX);
+    let keys = ColumnKeys { typed, body: body_keys(layout, batches, &rows) };
     let mut streams = StreamNumbers::default();
     let mut table = ShapeTable::new(settings.shapes);
     let mut reader = WordReader::new();
@@ -166,7 +171,7 @@ pub fn write_part(
     let lettered = Lettered::of(table.forms());
     let sorted = table.sorted();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir))?;
-    let mut writer = PartWriter::create(disk, dir, layout, typed, &sorted.texts, settings)?;
+    let mut writer = PartWriter::create(disk, dir, layout, keys, &sorted.texts, settings)?;
     let mut gatherer = Gatherer::new(layout);
     for (rows, mut words) in groups {
         let rows = lettered.behind_others(layout, rows, &mut words);
@@ -195,6 +200,19 @@ fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
         counts.add_some(batch, &|row| range.start.0 <= times[row] && times[row] < range.end.0);
     }
     counts.frequent(PART_RECORDS_PER_VALUE_MAX)
+}
+
+/// The fields that are frequent in a sample of these records' bodies.
+fn body_keys(layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<BodyKey> {
+    let mut counts = BodyKeyCounts::default();
+    for (number, run) in rows.chunks(rows.len().div_ceil(SAMPLED_LINES)).enumerate() {
+        // A fixed step would miss the kinds of lines that take turns with the same period.
+        let [low, high, ..] = xxhash_rust::xxh3::xxh3_64(&number.to_le_bytes()).to_le_bytes();
+        let at = run[usize::from(u16::from_le_bytes([low, high])) % run.len()];
+        let Some(bodies) = layout.bodies(|column| batches[at.batch()].own_column(column)) else { break };
+        count_keys(bodies, at.row(), &mut counts);
+    }
+    counts.frequent(LINES_PER_VALUE_MAX, layout.body_spellings())
 }
 
 /// All records of the range, in the order of (time, sequence).
@@ -294,6 +312,7 @@ pub(crate) struct PartWriter<'a> {
     /// The texts of its shapes, by number.
     shapes: &'a [&'a str],
     pub(crate) typed: Vec<TypedKey>,
+    pub(crate) body: Vec<BodyKey>,
     records: RecordsWriter,
     index: IndexWriter,
     groups: Vec<GroupFacts>,
@@ -311,12 +330,13 @@ impl<'a> PartWriter<'a> {
         disk: &dyn Disk,
         dir: &Path,
         layout: &'a Layout,
-        typed: Vec<TypedKey>,
+        keys: ColumnKeys,
         shapes: &'a [&'a str],
         settings: &PartSettings,
     ) -> Result<PartWriter<'a>, PartError> {
-        let schema = Arc::new(arrow_schema(layout, &typed));
-        let properties = properties(layout, &typed, settings.zstd_level);
+        let schema = Arc::new(arrow_schema(layout, &keys));
+        let properties = properties(layout, &keys, settings.zstd_level);
+        let ColumnKeys { typed, body } = keys;
         let file_layout = FileLayout::of(layout);
         let first_typed = file_layout.first_typed();
         // Nearly every query reads the times, and their differences are the fastest to unpack.
@@ -331,14 +351,15 @@ impl<'a> PartWriter<'a> {
             summaries: layout.summaries().map(|summaries| SummaryWriter::new(summaries, settings)),
             counted: layout.counted().map(|number| file_layout.own(number)).collect(),
             typed,
+            body,
             first_typed,
         })
     }
 
     /// Adds a row group. `streams` has the numbers of its streams.
     pub(crate) fn add(&mut self, group: &Group, words: &GroupWords, streams: &StreamNumbers) -> Result<(), PartError> {
-        self.records.write_group(&group.columns)?;
         let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
+        self.write_records(group, number)?;
         let sets = [(Section::MessageWordSet, &words.message_words), (Section::ValueWordSet, &words.value_words)];
         for (section, set) in sets {
             if let Some(bytes) = &set.bytes {
@@ -375,6 +396,22 @@ impl<'a> PartWriter<'a> {
             ..group.facts
         });
         Ok(())
+    }
+
+    /// Writes the columns of a row group, with its lines shredded if some of their fields have columns.
+    fn write_records(&mut self, group: &Group, number: u32) -> Result<(), PartError> {
+        let (layout, file) = (self.layout, FileLayout::of(self.layout));
+        let own = |column: usize| &*group.columns[file.own(column)];
+        let Some((bodies, message)) = layout.bodies(own).zip(layout.message()).filter(|_| !self.body.is_empty()) else {
+            return self.records.write_group(&group.columns);
+        };
+        let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
+        let ids = |width| layout.ids(width, own);
+        let Shredded { kept, columns, spellings } = shred(bodies, &self.body, Referenced::new(&times, &ids));
+        let mut columns = [&group.columns[..], &columns].concat();
+        columns[file.own(message.text)] = kept;
+        self.records.write_group(&columns)?;
+        self.index.add(Section::Spellings, number, &spellings)
     }
 
     /// True for a typed column whose values are counted.

@@ -4,7 +4,7 @@ use crate::part::column_values::plain_texts;
 use crate::part::list_column::ListColumn;
 use crate::part::open::leaves;
 use crate::part::records_file::RecordsWriter;
-use crate::part::schema::{FileLayout, arrow_schema, properties, reading_schema};
+use crate::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties, reading_schema};
 use crate::{Layout as Columns, Message, OwnColumn, Storage};
 use arrow_array::types::{Int32Type, Utf8Type};
 use arrow_array::{
@@ -44,10 +44,9 @@ fn columns() -> Columns {
     )
 }
 
-fn typed() -> Vec<TypedKey> {
-    [ValueKind::Str, ValueKind::Int, ValueKind::Double, ValueKind::Bool]
-        .map(|kind| TypedKey { key: "k".into(), kind })
-        .to_vec()
+fn typed() -> ColumnKeys {
+    let kinds = [ValueKind::Str, ValueKind::Int, ValueKind::Double, ValueKind::Bool];
+    ColumnKeys { typed: kinds.map(|kind| TypedKey { key: "k".into(), kind }).to_vec(), body: Vec::new() }
 }
 
 /// What a record holds besides what follows from its number.

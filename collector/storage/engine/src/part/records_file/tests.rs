@@ -27,7 +27,8 @@ fn varied_strings_are_written_one_by_one_and_others_as_distinct_ones() {
     let schema = Arc::new(Schema::new(typed.iter().map(typed_field).collect::<Vec<Field>>()));
     let disk = Arc::new(FaultyDisk::new(1));
     let path = Path::new("/records.parquet");
-    let mut writer = RecordsWriter::create(&*disk, path, schema, properties(&layout, &typed, 3), 0..2).unwrap();
+    let keys = crate::part::schema::ColumnKeys { typed: typed.to_vec(), body: Vec::new() };
+    let mut writer = RecordsWriter::create(&*disk, path, schema, properties(&layout, &keys, 3), 0..2).unwrap();
     let records = 10_000;
     let columns = [strings(records, 10), strings(records, 1_000_000)];
     writer.write_group(&columns).unwrap();

@@ -1,0 +1,199 @@
+//! Where the records of a shredded row group have the labels that `| json` or `| logfmt` would give them.
+//!
+//! The real parsers decide, once for each skeleton ([`engine::Mark`]). Whatever is in doubt is left to a record's entry.
+
+use arrow_array::Array;
+use arrow_buffer::BooleanBuffer;
+use basics::TextHash;
+use engine::{Batch, BodyKind, Mark, ShreddedLines};
+use filter::{QueryGuard, Stop};
+use logql::{LabelSteps, StreamLabel};
+use model::{Field, Filter, Level};
+use std::collections::HashMap;
+use std::rc::Rc;
+
+/// A row group with more skeletons is left to entries: each costs as much as a few of those.
+pub(super) const SKELETONS_MAX: usize = 4_096;
+/// The memory of the skeletons whose marks are remembered. At the limit all are forgotten.
+pub(super) const KNOWN_BYTES_MAX: usize = 128 << 10;
+/// The memory of a skeleton's marks, at most.
+pub(super) const MARKS_BYTES: usize = 448;
+
+/// For each label its column in the lines of a skeleton, if they have the label. `None` when they need entries.
+pub(super) type Marks = Option<Rc<[Option<Mark>]>>;
+
+/// The sources of the labels in one row group.
+#[derive(Debug)]
+pub(super) struct GroupSources {
+    /// By the code of a skeleton.
+    pub(super) marks: Vec<Marks>,
+    /// For lines without fields.
+    pub(super) plain: Marks,
+    /// The distinct columns of all marks.
+    pub(super) columns: Vec<usize>,
+    /// The records with an attribute that affects a label.
+    pub(super) with_attribute: Option<BooleanBuffer>,
+    /// The only records that may pass the filters, where the index or a quick search can tell.
+    pub(super) possible: Option<BooleanBuffer>,
+}
+
+/// Finds the sources of one row group after another.
+#[derive(Debug, Default)]
+pub(super) struct SourceFinder {
+    required: Option<Required>,
+    /// The part that the following fields describe.
+    part: usize,
+    known: HashMap<Box<str>, Marks, TextHash>,
+    known_bytes: usize,
+    /// No stream has the required label.
+    is_required_parsed: bool,
+}
+
+/// A value that a label must have.
+#[derive(Debug)]
+struct Required {
+    label: usize,
+    value: Box<str>,
+    word_keys: Vec<u64>,
+}
+
+impl SourceFinder {
+    pub(super) fn new(steps: &LabelSteps) -> SourceFinder {
+        let required = steps.filters.iter().find_map(|(filter, labels)| {
+            let (name, value) = required_value(filter)?;
+            let label = labels.iter().copied().find(|label| *steps.labels[*label] == *name)?;
+            Some(Required { label, value: value.into(), word_keys: filter::variable_keys(value) })
+        });
+        SourceFinder { required: required.filter(|_| steps.reads_only_fields()), ..SourceFinder::default() }
+    }
+
+    /// `None` when all records of the batch need entries.
+    pub(super) fn find(
+        &mut self,
+        steps: &LabelSteps,
+        batch: &Batch,
+        guard: &QueryGuard,
+    ) -> Result<Option<GroupSources>, Stop> {
+        let lines = batch.shredded().filter(|lines| lines.skeletons().texts().len() <= SKELETONS_MAX);
+        let Some((lines, group)) = lines.zip(batch.group()) else { return Ok(None) };
+        if std::mem::replace(&mut self.part, group.part_key()) != self.part {
+            (self.known, self.known_bytes) = Default::default();
+            guard.spend(batch.streams().len() * MARKS_BYTES)?;
+            self.is_required_parsed = self.required.as_ref().is_some_and(|required| {
+                let is_parsed = |stream, level| steps.of_stream(stream, level)[required.label] == StreamLabel::Parsed;
+                batch.streams().iter().all(|stream| is_parsed(stream, Some(Level::Info)))
+            });
+        }
+        let formats = lines.skeletons().texts().iter().map(Option::unwrap_or_default);
+        let marks: Vec<Marks> =
+            formats.map(|format| self.marks(steps, lines, format, guard)).collect::<Result<_, _>>()?;
+        let mut sources = GroupSources {
+            columns: distinct_columns(marks.iter().flatten().flat_map(|marks| marks.iter().copied())),
+            marks,
+            plain: steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into()),
+            with_attribute: with_attribute(steps, batch, guard)?,
+            possible: None,
+        };
+        sources.possible = self.possible(&sources, lines, batch.len());
+        Ok(Some(sources))
+    }
+
+    fn marks(
+        &mut self,
+        steps: &LabelSteps,
+        lines: ShreddedLines<'_>,
+        format: &str,
+        guard: &QueryGuard,
+    ) -> Result<Marks, Stop> {
+        guard.spend(format.len())?;
+        if let Some(known) = self.known.get(format) {
+            return Ok(known.clone());
+        }
+        let marks = marks_of(steps, lines, format, guard)?;
+        self.known_bytes += format.len() + MARKS_BYTES;
+        match self.known_bytes <= KNOWN_BYTES_MAX {
+            true => drop(self.known.insert(format.into(), marks.clone())),
+            false => (self.known, self.known_bytes) = Default::default(),
+        }
+        Ok(marks)
+    }
+
+    fn possible(&self, sources: &GroupSources, lines: ShreddedLines<'_>, records: usize) -> Option<BooleanBuffer> {
+        let Required { label, value, word_keys } = self.required.as_ref().filter(|_| self.is_required_parsed)?;
+        let mut possible = sources.with_attribute.clone().unwrap_or_else(|| BooleanBuffer::new_unset(records));
+        for column in distinct_columns(sources.marks.iter().flatten().map(|marks| marks[*label])) {
+            if lines.keys()[column].kind != BodyKind::Str {
+                return None;
+            }
+            if lines.may_hold_words(column, word_keys) {
+                possible = &possible | &lines.equal_to(column, std::slice::from_ref(value))?;
+            }
+        }
+        let skeletons = lines.skeletons();
+        if sources.marks.iter().any(Option::is_none) || sources.plain.is_none() && skeletons.nulls().is_some() {
+            possible =
+                &possible | &BooleanBuffer::collect_bool(records, |row| sources.marks_at(skeletons, row).is_none());
+        }
+        Some(possible)
+    }
+}
+
+impl GroupSources {
+    /// The marks of a record's line.
+    #[inline]
+    pub(super) fn marks_at(&self, skeletons: engine::Strings<'_>, row: usize) -> Option<&[Option<Mark>]> {
+        if skeletons.is_valid(row) { &self.marks[skeletons.code(row)] } else { &self.plain }.as_deref()
+    }
+}
+
+fn marks_of(steps: &LabelSteps, lines: ShreddedLines<'_>, format: &str, guard: &QueryGuard) -> Result<Marks, Stop> {
+    let parse = |blank: Option<usize>| {
+        guard.spend(format.len())?;
+        let line = lines.marked_line(format, blank).filter(|line| !line.is_empty());
+        line.map_or(Ok(None), |line| steps.parse(&line, &|work| guard.spend(work)))
+    };
+    let Some(texts) = parse(None)? else { return Ok(None) };
+    let marks: Rc<[Option<Mark>]> = texts.iter().map(|text| lines.mark(text)).collect();
+    for (label, mark) in marks.iter().enumerate() {
+        let has_no_other_source = match mark {
+            // Where the value is empty, another field could give the label.
+            Some(mark) => parse(Some(mark.column))?.is_some_and(|texts| texts[label].is_empty()),
+            None => texts[label].is_empty(),
+        };
+        if !has_no_other_source {
+            return Ok(None);
+        }
+    }
+    Ok(Some(marks))
+}
+
+fn distinct_columns(marks: impl Iterator<Item = Option<Mark>>) -> Vec<usize> {
+    let mut columns: Vec<usize> = marks.flatten().map(|mark| mark.column).collect();
+    columns.sort_unstable();
+    columns.dedup();
+    columns
+}
+
+/// `None` when no record has an attribute that affects a label.
+fn with_attribute(steps: &LabelSteps, batch: &Batch, guard: &QueryGuard) -> Result<Option<BooleanBuffer>, Stop> {
+    if batch.group().is_some_and(|group| !group.may_have_key(&|key| steps.reads_attribute(key))) {
+        return Ok(None);
+    }
+    let keys = batch.typed_column_keys().enumerate().filter(|(_, key)| steps.reads_attribute(key));
+    let (typed, rest): (Vec<_>, _) = (keys.map(|(number, _)| batch.typed_column(number)).collect(), batch.rest());
+    guard.spend(batch.len() + rest.len() * super::keys::WORK_PER_KEY)?;
+    Ok(Some(BooleanBuffer::collect_bool(batch.len(), |row| {
+        typed.iter().any(|column| column.is_present(row))
+            || rest.entries(row).any(|entry| steps.reads_attribute(rest.key(entry)))
+    })))
+}
+
+/// A label, and the value that it has in every entry that passes a filter.
+fn required_value(filter: &Filter) -> Option<(&str, &str)> {
+    match filter {
+        Filter::And(parts) => parts.iter().find_map(required_value),
+        Filter::Or(parts) if parts.len() == 1 => required_value(&parts[0]),
+        Filter::Equals { field: Field::Attribute(name), value } => Some((name, value)),
+        _ => None,
+    }
+}

@@ -1,0 +1,173 @@
+//! Parts whose JSON and logfmt lines are in columns return the same lines and results as the naive reference.
+
+use super::fixture::{Dataset, NOW, TENANT, check, exact, new_logs, patient_guard, record, request_of};
+use super::fixture::{sealed_snapshot_of, store_with_parts, text};
+use crate::search;
+use basics::Timestamp;
+use model::{BodyPath, Field, Filter, Record, RecordField, TextTarget, Value};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+use testkit::generate;
+
+const KEYS: &[&str] =
+    &["a", "b", "a.b", "a_b", "A", "{a}", "msg", "message", "log", "fields", "level", "trace_id", "code"];
+/// JSON values. The time and the id are those of some records.
+const VALUES: &[&str] = &[
+    "5",
+    "500",
+    "-0",
+    "5.0",
+    "1.50",
+    "0.30000000000000004",
+    "1e3",
+    "true",
+    "null",
+    "[5,{\"b\":\"x\"}]",
+    "{}",
+    "\"\"",
+    "\"5\"",
+    "\"u7\"",
+    "\"\\u00757\"",
+    "\"a\\nu7\"",
+    "\"took 5ms\"",
+    "\"b=u7\"",
+    "\"{0}\"",
+    "\"x\\n\"",
+    "\"2s\"",
+    "\"1970-01-01T00:00:00.000000004Z\"",
+    "\"0202020202020202\"",
+    "\"01010101010101010101010101010101\"",
+];
+
+/// Lines with few keys and values, so that they have columns, and queries find them.
+fn line() -> impl Strategy<Value = String> {
+    let object = |pairs: Vec<(&str, String)>| {
+        let members: Vec<String> = pairs.iter().map(|(key, value)| format!("\"{key}\":{value}")).collect();
+        format!("{{{}}}", members.join(","))
+    };
+    let pairs = || vec((select(KEYS), select(VALUES).prop_map(str::to_owned)), 1..5);
+    let value = prop_oneof![4 => select(VALUES).prop_map(str::to_owned), 1 => pairs().prop_map(object)];
+    prop_oneof![
+        2 => vec((select(KEYS), value), 1..6).prop_map(object),
+        1 => pairs().prop_map(|pairs| pairs.iter().map(|(key, value)| format!("{key}={value} ")).collect()),
+    ]
+}
+
+/// Parts that each draw their lines from a few of their own, and are perhaps merged: repacked, or spliced.
+pub(crate) fn shredded_dataset() -> impl Strategy<Value = Dataset> {
+    let body = prop_oneof![2 => line().prop_map(|line| text(&line)), 1 => generate::body()];
+    let request = (vec(body, 1..6), vec((generate::log_record(), any::<Index>()), 1..14));
+    (vec(request, 1..4), any::<[bool; 2]>()).prop_map(|(requests, [is_merged, is_in_order])| {
+        let (store, mut records) = (store_with_parts(), Vec::new());
+        let count = if is_merged { 8 } else { requests.len() };
+        for (position, (bodies, sent)) in (1..).zip(requests.iter().cycle().take(count)) {
+            let first = records.len();
+            for (sequence, (record, body)) in (position << 20..).zip(sent) {
+                let time =
+                    Timestamp(record.position.time.0 + if is_in_order { u64::cast_signed(position) * 30 } else { 1 });
+                let position = model::RecordPosition { time, sequence, ..record.position };
+                records.push(Record { position, observed: time, body: body.get(bodies).clone(), ..record.clone() });
+            }
+            store.append(vec![new_logs(position, &records[first..], None)]);
+            assert!(store.freeze());
+            store.seal().unwrap();
+        }
+        store.parts().merge(NOW, &|| false).unwrap();
+        Dataset { snapshot: store.snapshot(TENANT), records }
+    })
+}
+
+/// Any operator on a field of the body, or on the message.
+fn body_filter() -> impl Strategy<Value = Filter> {
+    let path = prop_oneof![select(KEYS), select(&["a.b.b", "a.a", "b.a", "a.0", "a.1.b", "x", "a.b.c", "$y"][..])];
+    let path = path.prop_map(|path| Field::BodyPath(BodyPath::new(path).unwrap()));
+    let field = prop_oneof![4 => path, 1 => Just(Field::Record(RecordField::Message))];
+    let known = (select(VALUES), any::<bool>()).prop_map(|(value, is_whole)| {
+        let text: Box<str> = model::json::unescaped(value.trim_matches('"')).into();
+        match is_whole || text.is_empty() {
+            true => Filter::Equals { field: Field::Body, value: text },
+            false => Filter::Text {
+                target: TextTarget::Anywhere,
+                term: model::Term { text, is_open_start: false, is_open_end: false },
+            },
+        }
+    });
+    (prop_oneof![generate::simple_filter(), known], field).prop_map(|(mut filter, new)| {
+        match &mut filter {
+            Filter::Text { target, .. }
+            | Filter::Exact { target, .. }
+            | Filter::Wildcard { target, .. }
+            | Filter::Regex { target, .. } => *target = TextTarget::Field(new),
+            Filter::Equals { field, .. }
+            | Filter::OneOf { field, .. }
+            | Filter::InIpRange { field, .. }
+            | Filter::Compare { field, .. }
+            | Filter::Exists(field) => *field = new,
+            Filter::All | Filter::And(_) | Filter::Or(_) | Filter::Not(_) => return Filter::Exists(new),
+        }
+        filter
+    })
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
+
+    #[test]
+    fn random_filters_on_random_lines_equal_the_reference(
+        dataset in shredded_dataset(), filters in vec(prop_oneof![4 => body_filter(), 1 => generate::simple_filter()], 48),
+    ) {
+        for request in [Filter::All].into_iter().chain(filters).map(request_of) {
+            let result = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            prop_assert_eq!(result.cut_short, None);
+            prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
+        }
+    }
+}
+
+#[test]
+fn a_value_is_found_however_its_line_escapes_it() {
+    for line in [r#"{"user":"u7"}"#, r#"{"user":"\u00757"}"#, r#"{"\u0075ser":"u7"}"#, r#"user="u\7""#] {
+        check("body.user=\"u7\"", &[record(line), record(line), record("user=x"), record("user=x")], &[0, 1]);
+    }
+}
+
+#[test]
+fn conditions_on_fields_and_messages_read_no_lines() {
+    let line = |number: u32| match number % 4 {
+        0 => text(&format!(r#"{{"msg":"done","user":{{"id":"u{number}"}},"took":{number},"tags":["a"]}}"#)),
+        1 => text(&format!("msg=done took={number}")),
+        2 => Value::Map(vec![("msg".into(), text("done")), ("took".into(), Value::Double(0.5))]),
+        _ => text(&format!(r#"{{"msg":"done","key{number}":1}}"#)),
+    };
+    let snapshot =
+        sealed_snapshot_of(&Vec::from_iter((0..40).map(|number| Record { body: line(number), ..record("") })));
+    let cases = [
+        ("body.user.id=\"u8\"", 1),
+        ("body.took<2", 12),
+        ("body.tags:a", 10),
+        ("body.key7=1", 1),
+        ("message:done", 40),
+    ];
+    for (query, want) in cases {
+        let result = search(&snapshot, &request_of(search_lang::parse(query, NOW).unwrap()), &patient_guard()).unwrap();
+        assert_eq!((result.matched, result.work.groups_with_texts), (want, 0), "{query}");
+    }
+}
+
+#[test]
+fn lines_whose_keys_all_differ_come_back() {
+    let line = |number| format!(r#"{{"n":{number},"key{number}":"{}"}}"#, "x".repeat(1_000));
+    let records: Vec<Record> = (0..1_500).map(|number| record(&line(number))).collect();
+    let disk = std::sync::Arc::new(testkit::faulty_disk::FaultyDisk::new(1));
+    let settings = record_store::PartSettings::SEALED;
+    let store = record_store::RecordStore::open_with(model::Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
+    store.append(vec![new_logs(1, &records, None)]);
+    assert!(store.freeze());
+    store.seal().unwrap();
+    for query in ["body.n=1234", "body.key1234:x*", "key1234"] {
+        let request = request_of(search_lang::parse(query, NOW).unwrap());
+        let found = search(&store.snapshot(TENANT), &request, &patient_guard()).unwrap().records;
+        assert_eq!(Vec::from_iter(found.into_iter().map(|record| record.body)), [text(&line(1234))], "{query}");
+    }
+}

@@ -1,0 +1,199 @@
+//! Finds where the records of a batch have a field of their bodies, or their message.
+//!
+//! Skeletons tell that for all of their lines at once.
+
+use super::Batch;
+use super::shredded::{Renderer, ShreddedLines, put_blank};
+use crate::attributes::{AttributeColumn, Strings};
+use crate::shred::{BodyKind, Skeleton, may_have_path};
+use arrow_buffer::BooleanBuffer;
+use memchr::{memchr, memmem};
+use model::{LineSyntax, ValueKind, message_in_body};
+use std::cell::RefCell;
+
+/// A batch remembers this many paths.
+const PATHS_MAX: usize = 64;
+
+/// Where the values of `body.PATH` are.
+#[derive(Debug)]
+pub struct BodyField<'a> {
+    batch: &'a Batch,
+    /// The columns of the path that have values, but for that of JSON.
+    numbers: Vec<usize>,
+    json: Option<Strings<'a>>,
+    /// A bit for each column that is within the path's value, or may hold it.
+    related: u128,
+    others: BooleanBuffer,
+    renderer: RefCell<Option<(Renderer<'a>, Vec<u8>)>>,
+}
+
+/// Where one of [`BodyField::others`] has its value, if it has one.
+#[derive(Debug, Clone, Copy)]
+pub enum BodySource<'t> {
+    /// In its body, which is stored as text.
+    Body,
+    /// In this JSON or logfmt line, which has the same value at the path as the body.
+    Line(&'t str),
+    /// The value is this JSON.
+    Json(&'t str),
+}
+
+const _: () = assert!(crate::limits::BODY_COLUMNS_MAX <= u128::BITS as usize);
+
+impl Batch {
+    /// Locates a field of the bodies. Its typed columns are not read yet.
+    pub fn body_field(&self, path: &str) -> BodyField<'_> {
+        let (mut numbers, mut json, mut related) = (Vec::new(), None, 0);
+        let others = match self.shredded() {
+            None => BooleanBuffer::new_set(self.len()),
+            Some(lines) => {
+                let is_within =
+                    |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
+                for (number, key) in lines.keys().iter().enumerate() {
+                    related |= u128::from(is_within(&key.path, path) || is_within(path, &key.path)) << number;
+                    if *key.path != *path || !lines.has_values(number) {
+                        continue;
+                    }
+                    match (key.kind == BodyKind::Json).then(|| lines.values(number)) {
+                        Some(AttributeColumn::Str(texts)) => json = Some(texts),
+                        _ => numbers.push(number),
+                    }
+                }
+                lines.others(path, &numbers, related)
+            }
+        };
+        BodyField { batch: self, numbers, json, related, others, renderer: RefCell::default() }
+    }
+}
+
+impl<'a> BodyField<'a> {
+    /// The batch.
+    pub fn batch(&self) -> &'a Batch {
+        self.batch
+    }
+
+    /// The numbers of its typed columns among those of [`Batch::shredded`].
+    pub fn column_numbers(&self) -> &[usize] {
+        &self.numbers
+    }
+
+    /// Reads its typed columns. A record has a value in one of them at most.
+    pub fn columns(&self) -> impl Iterator<Item = AttributeColumn<'a>> {
+        self.numbers.iter().filter_map(|number| Some(self.batch.shredded()?.values(*number)))
+    }
+
+    /// The records that may have a value outside these columns. Without skeletons, that is all of them.
+    pub fn others(&self) -> &BooleanBuffer {
+        &self.others
+    }
+
+    /// Passes the source of one of the other records to `read`. May load more columns.
+    pub fn with_source<T>(&self, row: usize, read: impl FnOnce(BodySource<'_>) -> T) -> T {
+        if let Some(json) = self.json.filter(|json| json.is_valid(row)) {
+            return read(BodySource::Json(json.value(row)));
+        }
+        let Some(lines) = self.batch.shredded().filter(|lines| lines.is_shredded(row)) else {
+            return read(BodySource::Body);
+        };
+        let mut renderer = self.renderer.borrow_mut();
+        let (renderer, line) = renderer.get_or_insert_with(|| (Renderer::new(lines), Vec::new()));
+        line.clear();
+        renderer.put(row, line, |column| self.related >> column & 1 == 1);
+        read(BodySource::Line(as_text(line)))
+    }
+}
+
+fn as_text(line: &[u8]) -> &str {
+    str::from_utf8(line).expect("a line is made of whole strings")
+}
+
+impl<'a> ShreddedLines<'a> {
+    /// The columns that hold messages ([`message_in_body`]), each with the records whose message it has.
+    pub fn message_columns(self) -> &'a [(usize, BooleanBuffer)] {
+        self.shreds.messages.get_or_init(|| {
+            let mut columns = Vec::new();
+            let by_row = self.by_skeleton([None; 2], |format| {
+                let column = self.message_column(format);
+                columns.extend(column.filter(|column| !columns.contains(column)));
+                column
+            });
+            let with_rows = |column: usize| {
+                let AttributeColumn::Str(strings) = self.values(column) else { return None };
+                let are_plain: Vec<bool> = strings.texts().iter().map(|text| text.is_some_and(is_sentence)).collect();
+                let has_it = |row| by_row[row] == Some(column) && strings.is_valid(row) && are_plain[strings.code(row)];
+                Some((column, BooleanBuffer::collect_bool(by_row.len(), has_it)))
+            };
+            columns.into_iter().filter_map(with_rows).collect()
+        })
+    }
+
+    /// The message of a record, if one of [`ShreddedLines::message_columns`] has it.
+    pub fn message(self, row: usize) -> Option<&'a str> {
+        let (column, _) = self.message_columns().iter().find(|(_, rows)| rows.value(row))?;
+        let AttributeColumn::Str(strings) = self.values(*column) else { return None };
+        Some(strings.value(row))
+    }
+
+    /// Loads the bodies of the records whose message is in no column. Returns whether one of them is empty.
+    pub fn load_other_messages(self) -> bool {
+        *self.shreds.has_empty_body.get_or_init(|| {
+            let all = BooleanBuffer::new_set(self.batch.len());
+            let others = self.message_columns().iter().fold(all, |others, (_, rows)| &others ^ rows);
+            others.set_indices().filter(|row| self.line(*row).is_empty()).count() > 0
+        })
+    }
+
+    /// The column whose string is the message of a skeleton's lines, provided that the string is a sentence.
+    fn message_column(self, format: &str) -> Option<usize> {
+        let mark = self.mark(&message_in_body(ValueKind::Str, &self.marked_line(format, None)?)?)?;
+        (self.keys()[mark.column].kind == BodyKind::Str).then_some(mark.column)
+    }
+
+    fn others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {
+        if let Some((_, known)) = self.shreds.others.lock().iter().find(|(known, _)| **known == *path) {
+            return known.clone();
+        }
+        let others = self.find_others(path, columns, related);
+        let mut known = self.shreds.others.lock();
+        known.truncate(PATHS_MAX - 1);
+        known.push((path.into(), others.clone()));
+        others
+    }
+
+    fn find_others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {
+        let records = self.batch.len();
+        if self.batch.group().is_some_and(|group| group.is_covered_by(columns)) {
+            return BooleanBuffer::new_unset(records);
+        }
+        // A line with the field has the path's first name in a key, unless escapes or doubled braces hide it.
+        let first_name = memmem::Finder::new(path.split(['.', '{', '}']).next().unwrap_or_default());
+        let mut skeleton = Skeleton::default();
+        let are_others = self.by_skeleton([false, true], |format| {
+            if first_name.find(format.as_bytes()).is_none() && memchr(b'\\', format.as_bytes()).is_none() {
+                return false;
+            }
+            self.read_skeleton(format, &mut skeleton);
+            let mut used = skeleton.placeholders.iter().map(|placeholder| placeholder.column);
+            if used.clone().any(|column| columns.contains(&column)) {
+                return false;
+            }
+            used.any(|column| related >> column & 1 == 1 && self.keys()[column].kind == BodyKind::Json)
+                || may_have_path(&self.blank_line(&skeleton), path)
+        });
+        BooleanBuffer::collect_bool(records, |row| are_others[row])
+    }
+
+    fn blank_line(self, skeleton: &Skeleton) -> String {
+        let mut line = Vec::new();
+        skeleton.fill(&mut line, |placeholder, out| put_blank(&self.keys()[placeholder.column], out));
+        String::from_utf8(line).expect("a line is made of whole strings")
+    }
+}
+
+/// True for a string that is taken as the message as it is: it is no template, and no line within a wrapper.
+fn is_sentence(text: &str) -> bool {
+    !text.is_empty()
+        && !text.contains('{')
+        && !text.ends_with(['\n', '\r'])
+        && LineSyntax::of(text.as_bytes()) == LineSyntax::Plain
+}

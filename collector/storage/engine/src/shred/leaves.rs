@@ -1,0 +1,158 @@
+//! Finds the values of a JSON or logfmt line, and their paths.
+//!
+//! The two are separate because the paths are needed only once for all lines with the same keys.
+
+use super::key::BodyKind;
+use super::numbers::read_double;
+use crate::limits::BODY_PATH_BYTES_MAX;
+use basics::TextHash;
+use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
+use model::logfmt::{self, Written};
+use model::{ValueKind, json};
+use std::collections::HashMap;
+use std::ops::Range;
+
+/// A value of a line that is not an object.
+#[derive(Debug, Clone)]
+pub(super) struct Leaf {
+    /// Where it is in the line, without quotes.
+    pub(super) bytes: Range<usize>,
+    /// `None` for a value that no column can hold.
+    pub(super) kind: Option<BodyKind>,
+    /// A bool, an integer, or the bits of a double.
+    pub(super) bits: u64,
+    /// See [`super::Placeholder::decimals`].
+    pub(super) decimals: u8,
+}
+
+/// Lists the values of a body in their order; `None` when the body has no fields.
+pub(super) fn find_leaves(kind: ValueKind, line: &str, leaves: &mut Vec<Leaf>) -> Option<()> {
+    leaves.clear();
+    if line.len() > STRUCTURED_BODY_BYTES_MAX || !matches!(kind, ValueKind::Str | ValueKind::Map) {
+        return None;
+    }
+    // The text form of a map differs from JSON in its keys that begin with a dollar sign. Such a body stays whole.
+    if kind == ValueKind::Map && line.contains("\"$") {
+        return Some(());
+    }
+    if is_json(line) {
+        return json_leaves(line, line, 1, leaves);
+    }
+    logfmt::walk(line, &mut |key, value| {
+        let (text, fits) = match value {
+            Written::Nothing => (&key[key.len()..], false),
+            Written::Plain(text) => (text, !text.bytes().any(|byte| byte < b' ' || byte == b'\\')),
+            Written::Quoted(text) => (text, reads_as_json(text)),
+        };
+        leaves.push(Leaf { bytes: range_in(line, text), kind: fits.then_some(BodyKind::Str), bits: 0, decimals: 0 });
+    })
+}
+
+fn is_json(line: &str) -> bool {
+    line.trim_start_matches(json::WHITE).starts_with('{')
+}
+
+/// No path reaches into a deeper object, so that one is a leaf.
+fn is_opened(value: &str, depth: usize) -> bool {
+    value.starts_with('{') && depth < BODY_PATH_NAMES_MAX
+}
+
+fn json_leaves(line: &str, object: &str, depth: usize, leaves: &mut Vec<Leaf>) -> Option<()> {
+    json::members_while(object, &mut |_, value| {
+        if is_opened(value, depth) {
+            return json_leaves(line, value, depth + 1, leaves).is_some();
+        }
+        let (text, (kind, bits, decimals)) = match json::string(value) {
+            Some(text) => (text, (BodyKind::Str, 0, 0)),
+            None => (value, scalar(value).unwrap_or((BodyKind::Json, 0, 0))),
+        };
+        leaves.push(Leaf { bytes: range_in(line, text), kind: Some(kind), bits, decimals });
+        true
+    })
+}
+
+/// The type, bits and decimals of a bool, or of a number that they spell exactly.
+fn scalar(value: &str) -> Option<(BodyKind, u64, u8)> {
+    match value {
+        "true" | "false" => Some((BodyKind::Bool, u64::from(value == "true"), 0)),
+        "-0" => None,
+        _ => match value.parse::<i64>() {
+            Ok(number) => Some((BodyKind::Int, number.cast_unsigned(), 0)),
+            Err(_) => read_double(value).map(|(number, decimals)| (BodyKind::Double, number.to_bits(), decimals)),
+        },
+    }
+}
+
+/// True when JSON gives a quoted value of logfmt the same meaning.
+fn reads_as_json(text: &str) -> bool {
+    let mut bytes = text.bytes();
+    while let Some(byte) = bytes.next() {
+        if byte < b' ' || byte == b'\\' && !matches!(bytes.next(), Some(b'n' | b'r' | b't' | b'"' | b'\\' | b'/')) {
+            return false;
+        }
+    }
+    true
+}
+
+fn range_in(line: &str, piece: &str) -> Range<usize> {
+    let start = piece.as_ptr().addr() - line.as_ptr().addr();
+    start..start + piece.len()
+}
+
+/// The path of each leaf of a line; `None` where it may name another value, or cannot name a column.
+pub(super) fn paths_of(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
+    let (mut paths, mut objects) = (Vec::with_capacity(leaves.len()), Vec::new());
+    if is_json(line) {
+        json_paths(line, Some(""), 1, &mut paths, &mut objects);
+    } else {
+        logfmt::walk(line, &mut |key, _| paths.push(joined("", key)));
+    }
+    // For each path, whether it is repeated, and whether it may be a list that longer paths reach into.
+    let mut seen: HashMap<&str, (bool, bool), TextHash> = HashMap::default();
+    let of_leaves = paths.iter().zip(leaves).filter_map(|(path, leaf)| Some((path.as_ref()?, leaf.kind)));
+    for (path, kind) in of_leaves.chain(objects.iter().map(|path| (path, None))) {
+        seen.entry(path).and_modify(|known| known.0 = true).or_insert((false, kind == Some(BodyKind::Json)));
+    }
+    let is_unique = |path: &&String| {
+        let mut prefixes = path.match_indices('.').filter_map(|(dot, _)| seen.get(&path[..dot]));
+        !seen[path.as_str()].0 && prefixes.all(|prefix| *prefix == (false, false))
+    };
+    paths.iter().take(leaves.len()).map(|path| path.as_ref().filter(is_unique).cloned()).collect()
+}
+
+/// `prefix` is empty or ends in a dot.
+fn json_paths(
+    object: &str,
+    prefix: Option<&str>,
+    depth: usize,
+    leaves: &mut Vec<Option<String>>,
+    objects: &mut Vec<String>,
+) {
+    json::members(object, &mut |key, value| {
+        let path = prefix.and_then(|prefix| joined(prefix, &json::unescaped(key)));
+        if !is_opened(value, depth) {
+            return leaves.push(path);
+        }
+        json_paths(value, path.as_ref().map(|path| format!("{path}.")).as_deref(), depth + 1, leaves, objects);
+        objects.extend(path);
+    });
+}
+
+fn joined(prefix: &str, key: &str) -> Option<String> {
+    let fits = prefix.len() + key.len() <= BODY_PATH_BYTES_MAX && !key.contains(char::is_control);
+    fits.then(|| [prefix, key].concat()).filter(|path| path.split('.').count() <= BODY_PATH_NAMES_MAX)
+}
+
+/// False when a path names nothing in a JSON or logfmt line. Lists are not opened.
+pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
+    if !is_json(line) {
+        return logfmt::find(line, path).is_some();
+    }
+    let mut is_found = false;
+    json::members(line, &mut |key, value| {
+        let Some(rest) = path.strip_prefix(&*json::unescaped(key)) else { return };
+        let is_within = |rest| value.starts_with('[') || value.starts_with('{') && may_have_path(value, rest);
+        is_found |= rest.is_empty() || rest.strip_prefix('.').is_some_and(is_within);
+    });
+    is_found
+}

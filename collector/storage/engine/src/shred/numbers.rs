@@ -1,0 +1,66 @@
+//! Reads and spells numbers with a fraction, so that the spelling comes back.
+//!
+//! A double tells all decimals of up to 15 digits apart, and dividing such digits by a power of ten up to 10^22 rounds
+//! correctly (Clinger, "How to read floating point numbers accurately"). Longer numbers take the standard library's way.
+
+use std::io::Write;
+
+const DIGITS_END: f64 = 1e15;
+/// No double has more digits, and DuckDB prints wrong ones when it is asked for many more.
+const LONG_DIGITS_END: f64 = 9.999e16;
+/// Other programs print smaller numbers with an exponent.
+const SHORTEST_MIN: f64 = 1e-4;
+const POWERS: [f64; 23] = {
+    let (mut powers, mut exponent) = ([1.0; 23], 1);
+    while exponent < powers.len() {
+        powers[exponent] = powers[exponent - 1] * 10.0;
+        exponent += 1;
+    }
+    powers
+};
+
+/// Reads a JSON value as a double, with the decimals that make [`put_double`] write the same text.
+pub(super) fn read_double(text: &str) -> Option<(f64, u8)> {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (mut digits, mut decimals) = (0.0, 0);
+    for (index, byte) in unsigned.bytes().enumerate() {
+        match byte {
+            b'0'..=b'9' => digits = digits * 10.0 + f64::from(byte - b'0'),
+            b'.' => decimals = u8::try_from(unsigned.len() - index - 1).ok()?,
+            _ => return None,
+        }
+    }
+    let is_negative = unsigned.len() < text.len();
+    let power = POWERS.get(usize::from(decimals)).filter(|_| decimals > 0 && !(is_negative && digits == 0.0))?;
+    if digits >= DIGITS_END {
+        let number = text.parse().ok().filter(|_| digits < LONG_DIGITS_END)?;
+        let mut spelled = Vec::with_capacity(text.len());
+        put_double(number, decimals, &mut spelled);
+        return (spelled == text.as_bytes()).then_some((number, decimals));
+    }
+    let magnitude = digits / power;
+    let is_shortest = decimals == 1 || !text.ends_with('0') && magnitude >= SHORTEST_MIN;
+    Some((if is_negative { -magnitude } else { magnitude }, if is_shortest { 0 } else { decimals }))
+}
+
+/// Appends a double with this many decimals, or for 0 with as few as identify it.
+#[expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "below 10^15")]
+pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
+    let digits_with = |decimals: usize| {
+        let power = POWERS.get(decimals)?;
+        let digits = Some(number.abs() * power + 0.5).filter(|digits| *digits < DIGITS_END)? as i64;
+        (digits as f64 / power == number.abs()).then_some((digits, decimals))
+    };
+    let decimals = usize::from(decimals);
+    let found = if decimals == 0 { (1..POWERS.len()).find_map(digits_with) } else { digits_with(decimals) };
+    let Some((digits, decimals)) = found else {
+        return write!(out, "{number:.decimals$}").expect("writing to memory does not fail");
+    };
+    let (mut text, mut digits) = ([b'-'; 32], digits.unsigned_abs());
+    let (mut start, point) = (text.len(), text.len() - decimals - 1);
+    while digits > 0 || start >= point {
+        start -= 1;
+        (text[start], digits) = if start == point { (b'.', digits) } else { (b'0' + (digits % 10) as u8, digits / 10) };
+    }
+    out.extend_from_slice(&text[start - usize::from(number < 0.0)..]);
+}

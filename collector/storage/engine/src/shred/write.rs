@@ -1,0 +1,245 @@
+//! Shreds the lines of one row group.
+//!
+//! A line without any of its values is its *outline*. Few outlines serve millions of lines, so paths are worked out and
+//! looked up once for each outline.
+
+use super::key::{BodyKey, BodyKeyCounts, BodyKind, Spelling};
+use super::leaves::{Leaf, find_leaves, paths_of};
+use super::references::Referenced;
+use super::skeleton::{Placeholder, Skeleton};
+use crate::limits::{OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
+use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
+use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray};
+use basics::TextHash;
+use model::ValueKind;
+use std::collections::HashMap;
+use std::fmt::Write;
+use std::sync::Arc;
+
+/// The bodies of some records.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Bodies<'a> {
+    pub(crate) texts: &'a StringArray,
+    /// The bytes of their [`ValueKind`].
+    pub(crate) kinds: &'a [u8],
+}
+
+/// The columns of shredded bodies.
+pub(crate) struct Shredded {
+    /// The bodies that stay text; empty for the others.
+    pub(crate) kept: ArrayRef,
+    /// The skeletons, then a column for each key.
+    pub(crate) columns: Vec<ArrayRef>,
+    /// The [`Spelling`] of each key's column.
+    pub(crate) spellings: Vec<u8>,
+}
+
+impl<'a> Bodies<'a> {
+    fn get(&self, row: usize) -> (ValueKind, &'a str) {
+        (ValueKind::from_byte(self.kinds[row]).unwrap_or(ValueKind::Empty), self.texts.value(row))
+    }
+}
+
+/// Counts the keys of one record.
+pub(crate) fn count_keys(bodies: Bodies<'_>, row: usize, counts: &mut BodyKeyCounts) {
+    let ((kind, line), mut leaves) = (bodies.get(row), Vec::new());
+    counts.records += 1;
+    if find_leaves(kind, line, &mut leaves).is_some() {
+        for (path, kind) in
+            paths_of(line, &leaves).into_iter().zip(&leaves).filter_map(|(path, leaf)| path.zip(leaf.kind))
+        {
+            counts.add(&path, kind, 1);
+        }
+    }
+}
+
+/// Moves the values of these keys into columns.
+pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Referenced<'_>) -> Shredded {
+    let records = bodies.texts.len();
+    let mut outlines = Outlines::new(keys);
+    let mut builders: Vec<Builder> = keys.iter().map(|key| Builder::new(key.kind)).collect();
+    let (mut kept, mut codes) = (StringBuilder::with_capacity(records, 0), Int32Builder::with_capacity(records));
+    let mut leaves = Vec::new();
+    for row in 0..records {
+        let (kind, line) = bodies.get(row);
+        if find_leaves(kind, line, &mut leaves).is_none() {
+            kept.append_value(line);
+            codes.append_null();
+            continue;
+        }
+        let (code, columns) = outlines.plan(line, &leaves);
+        for (leaf, column) in leaves.iter().zip(columns) {
+            if let Some(column) = column {
+                builders[usize::from(*column)].push(row, &line[leaf.bytes.clone()], leaf.bits, &mut referenced);
+            }
+        }
+        kept.append_value(if code == KEPT { line } else { "" });
+        codes.append_value(code);
+    }
+    let (codes, formats) = (codes.finish(), outlines.formats.finish());
+    // Reading one record unpacks a whole dictionary, but only one page of plain strings.
+    let skeletons = match formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
+        true => Arc::new(DictionaryArray::new(codes, Arc::new(formats))),
+        false => arrow_select::take::take(&formats, &codes, None).expect("each code has a format"),
+    };
+    let (columns, spellings): (Vec<_>, _) = builders.into_iter().map(|builder| builder.finish(records)).unzip();
+    Shredded { kept: Arc::new(kept.finish()), columns: [vec![skeletons], columns].concat(), spellings }
+}
+
+/// The code of the empty skeleton, for lines that have no value in a column.
+const KEPT: i32 = 0;
+/// Marks a value in an outline. UTF-8 has no such byte.
+const VALUE_MARK: u8 = 0xff;
+
+/// The recent outlines, and all skeletons.
+struct Outlines<'k> {
+    columns: HashMap<(&'k str, BodyKind), u8, TextHash>,
+    /// Indexes into `plans`.
+    known: HashMap<Vec<u8>, usize, TextHash>,
+    known_bytes: usize,
+    plans: Vec<Plan>,
+    outline: Vec<u8>,
+    skeleton: Skeleton,
+    /// By code. Packing a column merges equal ones.
+    formats: StringBuilder,
+}
+
+/// What is done with the lines of one outline.
+struct Plan {
+    /// By leaf.
+    columns: Vec<Option<u8>>,
+    /// The code of their skeleton, if they all have the same.
+    code: Option<i32>,
+}
+
+impl<'k> Outlines<'k> {
+    fn new(keys: &'k [BodyKey]) -> Outlines<'k> {
+        let mut formats = StringBuilder::new();
+        formats.append_value("");
+        Outlines {
+            columns: keys.iter().map(|key| (&*key.path, key.kind)).zip(0..).collect(),
+            known: HashMap::default(),
+            known_bytes: 0,
+            plans: Vec::new(),
+            outline: Vec::new(),
+            skeleton: Skeleton::default(),
+            formats,
+        }
+    }
+
+    /// The code of a line's skeleton, and the column of each leaf.
+    fn plan(&mut self, line: &str, leaves: &[Leaf]) -> (i32, &[Option<u8>]) {
+        self.outline.clear();
+        let mut start = 0;
+        for leaf in leaves {
+            self.outline.extend_from_slice(&line.as_bytes()[start..leaf.bytes.start]);
+            self.outline.extend([VALUE_MARK, leaf.kind.map_or(VALUE_MARK, |kind| kind as u8), leaf.decimals]);
+            start = leaf.bytes.end;
+        }
+        self.outline.extend_from_slice(&line.as_bytes()[start..]);
+        let index = self.known.get(&self.outline).copied().unwrap_or_else(|| self.add_plan(line, leaves));
+        let plan = &mut self.plans[index];
+        if let Some(code) = plan.code {
+            return (code, &plan.columns);
+        }
+        let (skeleton, mut start) = (&mut self.skeleton, 0);
+        skeleton.clear();
+        for (leaf, column) in leaves.iter().zip(&plan.columns).filter_map(|(leaf, column)| Some((leaf, (*column)?))) {
+            skeleton.text.push_str(&line[std::mem::replace(&mut start, leaf.bytes.end)..leaf.bytes.start]);
+            let (offset, column) = (skeleton.text.len(), column.into());
+            skeleton.placeholders.push(Placeholder { offset, column, decimals: leaf.decimals });
+        }
+        skeleton.text.push_str(&line[start..]);
+        let code = i32::try_from(self.formats.len()).expect("a row group has fewer than 2^31 records");
+        self.formats.append_value(skeleton.format());
+        plan.code = (skeleton.placeholders.len() == leaves.len()).then_some(code);
+        (code, &plan.columns)
+    }
+
+    /// Adds the plan for the current outline, and returns its index.
+    fn add_plan(&mut self, line: &str, leaves: &[Leaf]) -> usize {
+        if self.known_bytes > OUTLINE_BYTES_MAX {
+            (self.known, self.plans, self.known_bytes) = Default::default();
+        }
+        let paths = paths_of(line, leaves);
+        let column =
+            |(path, leaf): (&Option<String>, &Leaf)| self.columns.get(&(path.as_deref()?, leaf.kind?)).copied();
+        let columns: Vec<Option<u8>> = paths.iter().zip(leaves).map(column).collect();
+        self.known_bytes += self.outline.len() + 2 * size_of::<Plan>();
+        self.known.insert(self.outline.clone(), self.plans.len());
+        self.plans.push(Plan { code: columns.iter().all(Option::is_none).then_some(KEPT), columns });
+        self.plans.len() - 1
+    }
+}
+
+/// Builds the column of one key. Nulls are added only when the next value comes.
+enum Builder {
+    Str(StringBuilder, Spelling),
+    Json(StringBuilder),
+    Bool(BooleanBuilder),
+    Int(Int64Builder),
+    Double(Float64Builder),
+}
+
+/// This mark composes with an equals sign before it, so a line may not have the words of a value that begins with it.
+const LONG_SOLIDUS: char = '\u{338}';
+
+impl Builder {
+    fn new(kind: BodyKind) -> Builder {
+        match kind {
+            BodyKind::Str => Builder::Str(StringBuilder::with_capacity(0, 0), Spelling::Literal),
+            BodyKind::Json => Builder::Json(StringBuilder::with_capacity(0, 0)),
+            BodyKind::Bool => Builder::Bool(BooleanBuilder::with_capacity(0)),
+            BodyKind::Int => Builder::Int(Int64Builder::with_capacity(0)),
+            BodyKind::Double => Builder::Double(Float64Builder::with_capacity(0)),
+        }
+    }
+
+    #[inline]
+    fn pad_to(&mut self, rows: usize) {
+        match self {
+            Builder::Str(own, _) | Builder::Json(own) if own.len() < rows => own.append_nulls(rows - own.len()),
+            Builder::Bool(own) if own.len() < rows => own.append_nulls(rows - own.len()),
+            Builder::Int(own) if own.len() < rows => own.append_nulls(rows - own.len()),
+            Builder::Double(own) if own.len() < rows => own.append_nulls(rows - own.len()),
+            Builder::Str(..) | Builder::Json(_) | Builder::Bool(_) | Builder::Int(_) | Builder::Double(_) => {}
+        }
+    }
+
+    #[inline]
+    fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: &mut Referenced<'_>) {
+        self.pad_to(row);
+        match self {
+            Builder::Str(own, spelling) => {
+                if let Some((reference, rest)) = referenced.shorten(row, text) {
+                    own.write_str(reference).expect("writing to memory does not fail");
+                    (text, *spelling) = (rest, Spelling::Referring.max(*spelling));
+                }
+                if text.as_bytes().contains(&b'\\') || text.starts_with(LONG_SOLIDUS) {
+                    *spelling = Spelling::Escaped;
+                }
+                own.append_value(text);
+            }
+            Builder::Json(own) => own.append_value(text),
+            Builder::Bool(own) => own.append_value(bits != 0),
+            Builder::Int(own) => own.append_value(bits.cast_signed()),
+            Builder::Double(own) => own.append_value(f64::from_bits(bits)),
+        }
+    }
+
+    /// The column, and the number of its spelling.
+    fn finish(mut self, records: usize) -> (ArrayRef, u8) {
+        self.pad_to(records);
+        let (builder, spelling): (&mut dyn ArrayBuilder, _) = match &mut self {
+            Builder::Str(own, spelling) => (own, *spelling),
+            Builder::Json(own) => (own, Spelling::Escaped),
+            Builder::Bool(own) => (own, Spelling::Literal),
+            Builder::Int(own) => (own, Spelling::Literal),
+            Builder::Double(own) => (own, Spelling::Literal),
+        };
+        let mut column = builder.finish();
+        assert_eq!(column.len(), records, "a line has one value for a column at most");
+        column.shrink_to_fit();
+        (column, spelling as u8)
+    }
+}
