@@ -30,7 +30,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 pub(crate) const CONNECTIONS: usize = 4;
 /// How long the day lasts. A second less than a day, so that rounding takes no record beyond its end.
 pub(crate) const SPAN: Duration = Duration::from_secs(86_399);
-const DAY: Duration = Duration::from_secs(86_400);
+pub(crate) const DAY: Duration = Duration::from_secs(86_400);
 /// Longest wait for anything but rest.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
 

@@ -69,7 +69,7 @@ enum Benchmark {
     },
     /// Load times of the web UI
     Ui(DaySettings),
-    /// This build beside VictoriaLogs and an older build
+    /// This build beside VictoriaLogs, DuckDB and an older build
     Versus(bench::versus::VersusSettings),
     /// The write-ahead log beside plain writes to the disk
     Wal,

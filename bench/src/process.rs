@@ -3,6 +3,8 @@
 //! Start at [`cpu_of`] and [`FilesOf`].
 
 use model::Signal;
+use nix::time::ClockId;
+use nix::unistd::Pid;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
@@ -14,14 +16,7 @@ use testkit::outrigger_process::OutriggerProcess;
 
 /// Processor time, user and system, that a process has used.
 pub fn cpu_of(id: u32) -> io::Result<Duration> {
-    let stat = fs::read_to_string(format!("/proc/{id}/stat"))?;
-    // The name in parentheses may hold spaces; the fields behind it do not.
-    let fields = stat.rsplit_once(')').map(|(_, fields)| fields).unwrap_or_default();
-    let mut ticks = fields.split_whitespace().skip(11).map(str::parse::<u64>);
-    let (Some(Ok(user)), Some(Ok(system))) = (ticks.next(), ticks.next()) else {
-        return Err(io::Error::other(format!("/proc/{id}/stat reads {stat:?}")));
-    };
-    Ok(Duration::from_secs_f64((user + system) as f64 / rustix::param::clock_ticks_per_second() as f64))
+    Ok(ClockId::pid_cpu_clock_id(Pid::from_raw(id.cast_signed()))?.now()?.into())
 }
 
 /// Memory that a process holds at this moment, in KiB.

@@ -1,78 +1,87 @@
-//! `bench versus`: this build against VictoriaLogs, and against an older build, on log lines of real servers.
+//! `bench versus`: this build against VictoriaLogs, DuckDB and an older build, on JSON, logfmt and text lines.
 //!
-//! In each round every side starts with an empty directory, gets the same requests and goes idle, one side after the other.
-//! Then the sides take turns answering each query. The order of the sides rotates from round to round.
+//! In each round every server starts with an empty directory and gets the same records, one after the other. Their order rotates
+//! from round to round. Once all are idle, they take turns answering each query. DuckDB reads the parts of this build.
 //!
-//! Always true: every response is compared with a count made from the requests, and a wrong one fails the run.
+//! Always true: the run fails if two answers to a query differ, or if one differs from a count made from the requests.
 //!
 //! Start at [`run`].
 
+mod answer;
+mod counts;
+mod duckdb;
+mod input;
 mod queries;
+mod request_lines;
 mod settings;
 mod side;
 mod table;
 
-pub use settings::VersusSettings;
+pub use settings::{VersusSettings, Workload};
 
-use crate::day::{Day, mib, now, range_of, same, wake_machine, yesterday};
+use crate::day::{DAY, mib, now, wake_machine};
 use crate::figures::{median, millis, seconds_per_million};
-use crate::lines::sent::Lines;
 use crate::machine;
 use crate::process::{cpu_of, peak_memory_kib_of};
 use crate::report::{Report, scratch_dir};
+use answer::Answer;
+use basics::Timestamp;
+use duckdb::DuckDb;
+use input::Input;
 use model::TimeRange;
-use queries::{KINDS, QueryCase};
+use queries::{Language, Query};
 use side::{Program, Side};
-use std::fs;
-use std::io;
+use std::collections::BTreeMap;
 use std::path::Path;
-use table::{Column, Figures};
+use std::time::Duration;
+use std::{fs, io, thread};
+use table::{BEFORE, DUCKDB, OURS, RowKind, Table, VICTORIA_LOGS};
 use testkit::outrigger_process::binary_path;
 
-/// What every side gets.
-struct Input {
-    requests: Vec<Vec<u8>>,
-    records: u64,
-    range: TimeRange,
-    /// For each of [`KINDS`], its queries. The first one warms up and is not timed.
-    cases: Vec<Vec<QueryCase>>,
-}
+/// The pause after a response. The kernel adds up a thread's CPU time when the thread goes to sleep.
+const SETTLE: Duration = Duration::from_millis(10);
 
-/// Runs the comparison and prints its table.
+/// Runs the comparison and prints its tables.
 pub fn run(settings: &VersusSettings) -> io::Result<()> {
-    let mut programs = vec![("Outrigger", Program::Outrigger(binary_path()))];
-    programs.extend(settings.before.clone().map(|binary| ("before", Program::Outrigger(binary))));
-    programs.push(("VictoriaLogs", Program::VictoriaLogs(side::build_peer()?)));
+    let mut programs = vec![(OURS, Program::Outrigger(binary_path()))];
+    programs.extend(settings.before.clone().map(|binary| (BEFORE, Program::Outrigger(binary))));
+    programs.push((VICTORIA_LOGS, Program::VictoriaLogs(side::build_peer()?)));
     let scratch = scratch_dir()?;
     let dir = settings.dir.as_deref().unwrap_or(scratch.path());
     fs::create_dir_all(dir)?;
     let mut report = Report::begin("versus", dir);
-    let input = prepare(settings, &mut report)?;
 
-    let mut columns: Vec<Column> = programs.iter().map(|(name, _)| Column { name, rounds: Vec::new() }).collect();
-    let mut syncs = 0;
-    for round in 0..settings.rounds {
-        let order: Vec<usize> = (0..programs.len()).map(|place| (place + round) % programs.len()).collect();
-        let mut sides = Vec::new();
-        for (name, program) in order.iter().map(|number| &programs[*number]) {
-            let side = Side::start(name, program, &dir.join(format!("{name}-{round}")))?;
-            eprintln!("bench versus: round {round}, sending to {name}, process {}", side.id());
-            let took = side.send_all(&input.requests)?;
-            report.line(&format!("round {round}: {name} took all requests in {:.1} s", took.as_secs_f64()));
-            side.wait_idle()?;
-            sides.push(side);
+    let (mut tables, mut syncs) = (Vec::new(), 0);
+    for workload in &settings.workloads {
+        let mut input = Input::prepare(*workload, settings, &mut report)?;
+        if settings.no_duckdb {
+            let runs = input.queries.iter_mut().flat_map(|query| &mut query.runs);
+            runs.for_each(|run| run.forms.retain(|(language, _)| *language != Language::Sql));
         }
-        for (number, figures) in order.iter().zip(measure(&sides, &input, &mut report)?) {
-            columns[*number].rounds.push(figures);
+        let mut table = Table::new(workload.name(), input.records);
+        for round in 0..settings.rounds {
+            let mut sides = Vec::new();
+            for (name, program) in programs.iter().cycle().skip(round).take(programs.len()) {
+                let side = Side::start(name, program, &dir.join(format!("{}-{name}-{round}", workload.name())))?;
+                eprintln!(
+                    "bench versus: round {round}, sending {} lines to {name}, process {}",
+                    workload.name(),
+                    side.id()
+                );
+                let took = side.send_all(&input)?;
+                report.line(&format!("round {round}: {name} took all requests in {:.1} s", took.as_secs_f64()));
+                sides.push(side);
+            }
+            measure(&sides, &input, &mut table, &mut report)?;
+            syncs += sides.iter().map(Side::syncs).sum::<io::Result<u64>>()?;
         }
-        syncs += sides.iter().map(Side::syncs).sum::<io::Result<u64>>()?;
+        tables.push(table);
     }
 
     let date: String = now().to_string().chars().take("2026-01-01".len()).collect();
     let text = format!(
-        "{}\nMeasured on {date}: {} records, VictoriaLogs {}, rounds: {}; {}.\n",
-        table::render(&columns),
-        input.records,
+        "{}\nMeasured on {date}: VictoriaLogs {}, rounds: {}; {}.\n",
+        table::render(&tables),
         side::PEER_VERSION,
         settings.rounds,
         machine::describe(dir)
@@ -82,67 +91,87 @@ pub fn run(settings: &VersusSettings) -> io::Result<()> {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/performance.md");
         fs::write(&path, table::replace_in(&fs::read_to_string(&path)?, &text)?)?;
     }
-    let ratios = table::ratios(&columns);
+    let ratios = table::ratios(&tables);
     report.end(&ratios.iter().map(|(name, ratio)| (name.as_str(), format!("{ratio:.3}"))).collect::<Vec<_>>(), syncs)
 }
 
-/// Makes all requests in advance, so that making them does not compete with the side that is measured.
-fn prepare(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
-    eprintln!("bench versus: making requests and counting the right answers");
-    let lines = Lines::read(&settings.lines, settings.records, yesterday()).map_err(|error| {
-        let folder = settings.lines.display();
-        io::Error::other(format!(
-            "cannot read log lines in {folder}: {error}; run `sudo bench/corpus/servers.sh {folder}` once, or name another \
-             folder with --lines"
-        ))
+/// Adds the figures of one round, from sides that have all requests.
+fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report) -> io::Result<()> {
+    thread::scope(|scope| {
+        let waits: Vec<_> = sides.iter().map(|side| scope.spawn(|| side.wait_flushed(input.records))).collect();
+        waits.into_iter().try_for_each(|wait| wait.join().expect("waiting does not panic"))
     })?;
-    lines.describe().iter().for_each(|line| report.line(line));
-    let requests: Vec<Vec<u8>> = (0..lines.batches()).flat_map(|number| lines.batch(number)).collect();
-    let cases = queries::choose(&requests)?;
-    Ok(Input { requests, records: lines.records(), range: range_of(&lines), cases })
-}
-
-/// Takes the figures of sides that have all requests.
-fn measure(sides: &[Side], input: &Input, report: &mut Report) -> io::Result<Vec<Figures>> {
-    let mut stored = Vec::new();
     for side in sides {
-        side.wait_flushed(input.records)?;
         let cpu = seconds_per_million(cpu_of(side.id())?, input.records);
-        stored.push((cpu, side.stored_bytes()? as f64 / input.records as f64));
+        table.add(RowKind::Cost, "ingestion, CPU s per million records", side.name, cpu);
+        let bytes = side.stored_bytes()? as f64 / input.records as f64;
+        table.add(RowKind::Cost, "disk space, bytes per record", side.name, bytes);
         report.line(&format!("{}: {:.0} MiB at most before any query", side.name, mib(peak_memory_kib_of(side.id())?)));
     }
+    let ours = sides.iter().find(|side| side.name == OURS).expect("this build is a side");
+    let mut duckdb = DuckDb::start(&ours.store, input.start.saturating_add(DAY))?;
     wake_machine();
-    let mut counts_ms = vec![[0.0; KINDS.len()]; sides.len()];
-    for (kind, queries) in input.cases.iter().enumerate() {
-        for (side, delay) in ask_in_turns(sides, queries, input.range, report)?.into_iter().enumerate() {
-            counts_ms[side][kind] = delay;
+    for query in &input.queries {
+        let kind = if query.is_summarized { RowKind::Query } else { RowKind::IndexedCount };
+        for (side, cpu_ms) in run_in_turns(sides, &mut duckdb, query, input.start, report)? {
+            table.add(kind, &format!("{}, CPU ms", query.name), side, cpu_ms);
         }
     }
-    let mut figures = Vec::new();
-    for ((side, (cpu, bytes)), [user, service_and_word, word, phrase]) in sides.iter().zip(stored).zip(counts_ms) {
-        figures.push([cpu, bytes, mib(peak_memory_kib_of(side.id())?), user, service_and_word, word, phrase]);
-        let (_, all) = side.count(&mut side.connect()?, "*", input.range)?;
-        same(&format!("the count of all records in {}", side.name), &all, &input.records)?;
+    for side in sides {
+        table.add(RowKind::Cost, "peak memory, MiB", side.name, mib(peak_memory_kib_of(side.id())?));
     }
-    Ok(figures)
+    run_in_turns(sides, &mut duckdb, &counts::of_all(input.records), input.start, report).map(drop)
 }
 
-/// Returns each side's median in milliseconds. No query runs twice, so a cache of responses would not help.
-fn ask_in_turns(sides: &[Side], queries: &[QueryCase], range: TimeRange, report: &mut Report) -> io::Result<Vec<f64>> {
-    let mut connections = sides.iter().map(Side::connect).collect::<io::Result<Vec<_>>>()?;
-    let mut delays = vec![Vec::new(); sides.len()];
-    for (number, case) in queries.iter().enumerate() {
-        let mut times = Vec::new();
-        for turn in (0..sides.len()).map(|place| (place + number) % sides.len()) {
-            let side = &sides[turn];
-            let query = side.query_of(case);
-            let (delay, count) = side.count(&mut connections[turn], query, range)?;
-            same(&format!("{query} in {}", side.name), &count, &case.count)?;
-            delays[turn].push(millis(delay));
-            times.push(format!("{} {:.1} ms", side.name, millis(delay)));
+/// Checks every answer, and returns the median CPU time of each side's fastest form, in milliseconds.
+fn run_in_turns(
+    sides: &[Side],
+    duckdb: &mut DuckDb,
+    query: &Query,
+    start: Timestamp,
+    report: &mut Report,
+) -> io::Result<BTreeMap<&'static str, f64>> {
+    let mut times_ms: BTreeMap<(usize, &'static str), Vec<f64>> = BTreeMap::new();
+    for (number, run) in (0..).zip(&query.runs) {
+        // No request is sent twice, so a cache of responses would not help.
+        let range = TimeRange { start, end: start.saturating_add(DAY - Duration::from_millis(number)) };
+        let mut right = run.count.map(Answer::of_count);
+        for (form, (language, text)) in run.forms.iter().enumerate() {
+            let mut responses = Vec::new();
+            for side in sides {
+                if let Some(target) = side.target(*language, text, range) {
+                    let mut connection = side.connect()?;
+                    let request = || Ok(connection.request("GET", &target, &[], &[])?.text());
+                    responses.push((side.name, with_cpu_ms(side.id(), request)?));
+                }
+            }
+            if *language == Language::Sql {
+                responses.push((DUCKDB, with_cpu_ms(duckdb.id(), || duckdb.query(text))?));
+            }
+            for (side, (response, cpu_ms)) in responses {
+                let wrong = |found: &str| io::Error::other(format!("{side} answered `{text}` with {found:.500}"));
+                let answer = Answer::read(*language, &response).ok_or_else(|| wrong(&response))?;
+                if let Some(difference) = right.as_ref().and_then(|right| answer.difference(right, *language, text)) {
+                    return Err(wrong(&difference));
+                }
+                right.get_or_insert(answer);
+                times_ms.entry((form, side)).or_default().push(cpu_ms);
+            }
         }
-        times.sort();
-        report.line(&format!("{}: {} records; {}", case.ours, case.count, times.join(", ")));
     }
-    Ok(delays.iter().map(|delays| median(&delays[1..])).collect())
+    let mut fastest = BTreeMap::new();
+    for ((form, side), times_ms) in times_ms {
+        report.line(&format!("{side}: {times_ms:.1?} ms for {}", query.runs[0].forms[form].1));
+        let best = fastest.entry(side).or_insert(f64::INFINITY);
+        *best = median(&times_ms[1..]).min(*best);
+    }
+    Ok(fastest)
+}
+
+/// Returns a response, and the CPU time that the process spent on it.
+fn with_cpu_ms(process_id: u32, request: impl FnOnce() -> io::Result<String>) -> io::Result<(String, f64)> {
+    let before = cpu_of(process_id)?;
+    let response = request()?;
+    thread::sleep(SETTLE);
+    Ok((response, millis(cpu_of(process_id)?.saturating_sub(before))))
 }

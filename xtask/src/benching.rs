@@ -7,7 +7,7 @@ use crate::{ready, stage, suites};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.
 const PEERS: &[(&str, &str)] =
-    &[("cache", "redis"), ("queue", "rabbitmq"), ("metrics", "prometheus"), ("ui", "browser")];
+    &[("cache", "redis"), ("queue", "rabbitmq"), ("metrics", "prometheus"), ("ui", "browser"), ("versus", "sdks")];
 
 /// Builds the release binary, then runs one measurement of the crate `bench`.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {

@@ -18,7 +18,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Records of a request.
-const REQUEST_RECORDS: u64 = 1_000;
+pub(crate) const REQUEST_RECORDS: u64 = 1_000;
 /// Hosts, each with an instance of every server.
 const HOSTS: usize = 4;
 /// An agent sends what was logged in this time at the latest.
@@ -28,7 +28,7 @@ const USERS: usize = 70_000;
 /// Longer lines are cut: they are dumps.
 const LINE_BYTES_MAX: usize = 16 << 10;
 
-const ROUTES: [&str; 12] = [
+pub(crate) const ROUTES: [&str; 12] = [
     "/",
     "/login",
     "/api/v1/users/{id}",
@@ -42,7 +42,7 @@ const ROUTES: [&str; 12] = [
     "/api/v2/checkout",
     "/static/{file}",
 ];
-const METHODS: [&str; 6] = ["GET", "GET", "GET", "POST", "PUT", "DELETE"];
+pub(crate) const METHODS: [&str; 6] = ["GET", "GET", "GET", "POST", "PUT", "DELETE"];
 const STATUSES: [u64; 10] = [200, 200, 200, 200, 201, 204, 304, 400, 404, 503];
 const ZONES: [&str; 3] = ["eu-central-1a", "eu-central-1b", "eu-central-1c"];
 const CLASSES: [&str; 8] =

@@ -1,171 +1,65 @@
-//! Chooses queries from the requests, and counts their right answers there.
+//! The queries of a comparison, in the language of each side.
 //!
-//! The two languages differ: Outrigger ignores case, splits words at `_` and also searches attributes; VictoriaLogs does none of
-//! that by default. So a text is asked for only if the strictest and the loosest reading find the same records. Each side then gets
-//! its plainest, fastest form of the query, and both owe the same count.
-//!
-//! Start at [`choose`].
+//! The files in `bench/versus` have a paragraph for each query: its `name:`, then one line for each form. A side that has several
+//! forms runs all of them, and its fastest one counts.
 
-use crate::fleet::random::Random;
-use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
-use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value};
-use prost::Message;
-use regex::Regex;
-use std::collections::{HashMap, HashSet};
+use std::fs;
 use std::io;
+use std::path::Path;
 
-/// Timed queries of each kind, and one that warms up.
-const QUERIES: usize = 12;
-/// Records that queries are drawn from. Most texts are ambiguous or drawn twice.
-const DRAWS: usize = 2_000;
-/// Shorter words are nearly always part of some other word too.
-const WORD_LETTERS_MIN: usize = 4;
+/// Runs of a query from a file: one that warms up, and three that are timed.
+const RUNS: usize = 4;
 
-/// What is counted.
+/// The language of a form, which decides the sides that run it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    User,
-    ServiceAndWord,
-    Word,
-    Phrase,
+pub(super) enum Language {
+    Search,
+    LogQl,
+    LogsQl,
+    Sql,
 }
 
-/// In the order of the table's rows.
-pub(super) const KINDS: [Kind; 4] = [Kind::User, Kind::ServiceAndWord, Kind::Word, Kind::Phrase];
-
-/// One filter in both languages, and how many records it matches.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct QueryCase {
-    pub(super) ours: String,
-    pub(super) peers: String,
-    pub(super) count: u64,
+/// One row of the table.
+pub(super) struct Query {
+    pub(super) name: String,
+    /// Whether the query counts towards the geometric mean and the worst ratio.
+    pub(super) is_summarized: bool,
+    /// The first run warms up and is not timed.
+    pub(super) runs: Vec<Run>,
 }
 
-/// What queries see of the records. Records with the same service and body are kept once, with their number.
-#[derive(Default)]
-struct Sent {
-    services: HashMap<String, HashMap<String, u64>>,
-    users: HashMap<String, u64>,
-    /// The distinct strings among all attributes.
-    values: HashSet<String>,
-    /// Records spread evenly over the day: service, body and user.
-    drawn: Vec<[String; 3]>,
+/// Forms that must all give the same answer.
+#[derive(Clone)]
+pub(super) struct Run {
+    pub(super) forms: Vec<(Language, String)>,
+    /// The answer, where it was counted in the requests.
+    pub(super) count: Option<u64>,
 }
 
-/// For each of [`KINDS`], distinct queries that match at least one record.
-pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<Vec<Vec<QueryCase>>> {
-    let sent = Sent::read(requests)?;
-    let values = sent.values.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
-    let mut random = Random::new(0);
-    let mut all = Vec::new();
-    for kind in KINDS {
-        let (mut tried, mut chosen) = (HashSet::new(), Vec::new());
-        for _ in 0..DRAWS {
-            let [service, body, user] = &sent.drawn[random.pick(sent.drawn.len())];
-            let texts = texts_in(body, if kind == Kind::Phrase { 2 } else { 1 });
-            let text = match kind {
-                Kind::User => user,
-                _ if texts.is_empty() => continue,
-                Kind::ServiceAndWord | Kind::Word | Kind::Phrase => &texts[random.pick(texts.len())],
-            };
-            if tried.insert(text.clone()) {
-                chosen.extend(sent.case(kind, service, text, &values));
-            }
-            if chosen.len() == QUERIES {
-                break;
-            }
-        }
-        if chosen.len() < QUERIES {
-            return Err(io::Error::other(format!("the lines yield only {} queries of kind {kind:?}", chosen.len())));
-        }
-        all.push(chosen);
-    }
-    Ok(all)
+/// Reads a file of `bench/versus`, after replacing some texts in it.
+pub(super) fn read(file: &str, replacements: &[(&str, &str)]) -> io::Result<Vec<Query>> {
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("versus").join(file))?;
+    let text = replacements.iter().fold(text, |text, (from, to)| text.replace(from, to));
+    let paragraphs = text.split("\n\n").filter(|paragraph| !paragraph.starts_with('#'));
+    paragraphs
+        .map(|lines| parse(lines).ok_or_else(|| io::Error::other(format!("invalid query in {file}: {lines}"))))
+        .collect()
 }
 
-impl Sent {
-    fn read(requests: &[Vec<u8>]) -> io::Result<Sent> {
-        let mut sent = Sent::default();
-        let mut random = Random::new(1);
-        let draws_each = DRAWS.div_ceil(requests.len());
-        for request in requests {
-            let request = ExportLogsServiceRequest::decode(request.as_slice()).map_err(io::Error::other)?;
-            let mut records = Vec::new();
-            for logs in &request.resource_logs {
-                let resource = logs.resource.as_ref().map_or(&[][..], |resource| &resource.attributes);
-                sent.note_values(resource);
-                let service = value_of(resource, "service.name");
-                for record in logs.scope_logs.iter().flat_map(|scope| &scope.log_records) {
-                    sent.note_values(&record.attributes);
-                    records.push([service, text_of(record.body.as_ref()), value_of(&record.attributes, "user.id")]);
-                }
-            }
-            sent.drawn.extend((0..draws_each).map(|_| records[random.pick(records.len())].map(str::to_owned)));
-            for [service, body, user] in records {
-                *sent.services.entry(service.to_owned()).or_default().entry(body.to_owned()).or_default() += 1;
-                *sent.users.entry(user.to_owned()).or_default() += 1;
-            }
-        }
-        Ok(sent)
-    }
-
-    fn note_values(&mut self, attributes: &[KeyValue]) {
-        for text in attributes.iter().map(|attribute| text_of(attribute.value.as_ref())) {
-            if !self.values.contains(text) {
-                self.values.insert(text.to_owned());
-            }
-        }
-    }
-
-    /// Returns `None` where the two languages could disagree. `values` holds all strings among the attributes.
-    fn case(&self, kind: Kind, service: &str, text: &str, values: &str) -> Option<QueryCase> {
-        let quoted = format!("\"{text}\"");
-        let everywhere = || count_text(text, self.services.values().flatten(), values);
-        let (ours, peers, count) = match kind {
-            Kind::User => (format!("user.id={quoted}"), format!("user.id:={quoted}"), *self.users.get(text)?),
-            Kind::ServiceAndWord => (
-                format!("service=\"{service}\" {quoted}"),
-                format!("{{service.name=\"{service}\"}} {quoted}"),
-                count_text(text, self.services.get(service)?.iter(), values)?,
-            ),
-            Kind::Word | Kind::Phrase => (quoted.clone(), quoted, everywhere()?),
+fn parse(paragraph: &str) -> Option<Query> {
+    let mut lines = paragraph.lines();
+    let name = lines.next()?.strip_prefix("name: ")?.to_owned();
+    let mut forms = Vec::new();
+    for line in lines {
+        let (language, text) = line.split_once(": ")?;
+        let language = match language {
+            "search" => Language::Search,
+            "logql" => Language::LogQl,
+            "logsql" => Language::LogsQl,
+            "sql" => Language::Sql,
+            _ => return None,
         };
-        Some(QueryCase { ours, peers, count })
+        forms.push((language, text.to_owned()));
     }
+    Some(Query { name, is_summarized: true, runs: vec![Run { forms, count: None }; RUNS] })
 }
-
-/// Counts the records that have `text` as whole words; `None` if a looser reading finds more.
-fn count_text<'b>(text: &str, bodies: impl Iterator<Item = (&'b String, &'b u64)>, values: &str) -> Option<u64> {
-    let regex = |pattern: String| Regex::new(&pattern).expect("a text is only letters and spaces");
-    let loose = regex(format!("(?i-u:{})", text.replace(' ', "[[:punct:][:space:]]+")));
-    let strict = regex(format!(r"(?:^|\W){text}(?:\W|$)"));
-    if loose.is_match(values) {
-        return None;
-    }
-    bodies.filter(|(body, _)| loose.is_match(body)).map(|(body, count)| strict.is_match(body).then_some(*count)).sum()
-}
-
-/// Runs of `words` words of ASCII letters, with one space between them.
-fn texts_in(body: &str, words: usize) -> Vec<String> {
-    let is_word = |word: &&str| word.len() >= WORD_LETTERS_MIN && word.bytes().all(|byte| byte.is_ascii_alphabetic());
-    let mut texts = Vec::new();
-    for stretch in body.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ' ') {
-        let all: Vec<&str> = stretch.split(' ').collect();
-        texts.extend(all.windows(words).filter(|run| run.iter().all(is_word)).map(|run| run.join(" ")));
-    }
-    texts
-}
-
-fn value_of<'a>(attributes: &'a [KeyValue], key: &str) -> &'a str {
-    text_of(attributes.iter().find(|attribute| attribute.key == key).and_then(|attribute| attribute.value.as_ref()))
-}
-
-fn text_of(value: Option<&AnyValue>) -> &str {
-    match value.and_then(|value| value.value.as_ref()) {
-        Some(any_value::Value::StringValue(text)) => text,
-        _ => "",
-    }
-}
-
-#[cfg(test)]
-mod tests;

@@ -1,32 +1,58 @@
 //! The command line of `bench versus`.
 
 use clap::builder::RangedU64ValueParser;
-use clap::{Parser, value_parser};
+use clap::{Parser, ValueEnum, value_parser};
 use std::path::PathBuf;
 
-const RECORDS_DEFAULT: u64 = 2_000_000;
 const ROUNDS_DEFAULT: usize = 3;
 const LINES_DEFAULT: &str = "target/bench/lines";
+
+/// The kind of lines that are sent.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum Workload {
+    /// Generated JSON lines.
+    Json,
+    /// The same values as logfmt.
+    Logfmt,
+    /// The lines of real servers, with attributes.
+    Text,
+}
+
+impl Workload {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Workload::Json => "JSON",
+            Workload::Logfmt => "logfmt",
+            Workload::Text => "text",
+        }
+    }
+}
 
 /// The settings of a run.
 #[derive(Debug, Clone, Parser)]
 pub struct VersusSettings {
+    /// The workloads to run.
+    #[arg(default_values = ["json", "logfmt", "text"])]
+    pub workloads: Vec<Workload>,
     /// The folder that bench/corpus/servers.sh has filled.
     #[arg(long, default_value = LINES_DEFAULT, value_parser = |path: &str| std::path::absolute(path))]
     pub lines: PathBuf,
     /// The binary of an older build, which is then a third side.
     #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
     pub before: Option<PathBuf>,
-    /// Records that each side gets in a round.
-    #[arg(long, default_value_t = RECORDS_DEFAULT, value_parser = value_parser!(u64).range(1..))]
-    pub records: u64,
+    /// Records that each side gets in a round. The default is a million, or two million text lines.
+    #[arg(long, value_parser = value_parser!(u64).range(1..))]
+    pub records: Option<u64>,
     /// A figure is the median over this many rounds.
     #[arg(long, default_value_t = ROUNDS_DEFAULT, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     pub rounds: usize,
+    /// Leave out DuckDB, which needs the fields of lines in columns.
+    #[arg(long)]
+    pub no_duckdb: bool,
     /// Keep the files in this directory.
     #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
     pub dir: Option<PathBuf>,
-    /// Whether the table replaces the one in docs/performance.md.
+    /// Whether the tables replace those in docs/performance.md.
     #[arg(long = "write")]
     pub writes_docs: bool,
 }

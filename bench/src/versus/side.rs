@@ -4,9 +4,10 @@
 //!
 //! Start at [`Side::start`].
 
-use super::queries::QueryCase;
+use super::input::Input;
+use super::queries::Language;
 use crate::day::{CONNECTIONS, LOOK_INTERVAL, TIMEOUT, WORK, send};
-use crate::process::{FilesOf, cpu_of, head_records_of, syncs_of};
+use crate::process::{FilesOf, cpu_of, metric_of, syncs_of};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
 use std::io;
@@ -23,12 +24,11 @@ use testkit::{DEADLINE, reserve_address};
 /// The release of VictoriaLogs that is built.
 pub(super) const PEER_VERSION: &str = "v1.52.2";
 const PEER_PACKAGE: &str = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs";
-/// The one setting that is not a default: the last records reach a part after 30 seconds instead of ten minutes.
-const HEAD_AGE_YAML: &str = "  logs: { head_age: 30s }\n";
+/// The settings that are not defaults: the last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
+const COLLECTOR_YAML: &str = "  logs: { head_age: 30s }\n  query: { timeout: 2m }\n";
 /// A server that has done nothing for this long is idle. VictoriaLogs flushes every five seconds.
 const QUIET: Duration = Duration::from_secs(8);
-/// One record in this many may stay in memory: the collector logs about itself at any time.
-const UNFLUSHED_SHARE: u64 = 1_000;
+const JSON_LINES_PATH: &str = "/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg";
 
 /// A binary to measure.
 pub(super) enum Program {
@@ -41,7 +41,7 @@ pub(super) struct Side {
     pub(super) name: &'static str,
     process: Process,
     /// The directory that holds the stored records.
-    store: PathBuf,
+    pub(super) store: PathBuf,
 }
 
 enum Process {
@@ -89,7 +89,7 @@ impl Side {
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
             Program::Outrigger(binary) => {
-                let (binary, collector_yaml) = (Some(binary.clone()), HEAD_AGE_YAML.to_owned());
+                let (binary, collector_yaml) = (Some(binary.clone()), COLLECTOR_YAML.to_owned());
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
                 let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
@@ -116,10 +116,11 @@ impl Side {
     }
 
     /// Sends the requests as fast as answers come, and returns how long that took.
-    pub(super) fn send_all(&self, requests: &[Vec<u8>]) -> io::Result<Duration> {
-        let (address, path) = match &self.process {
-            Process::Outrigger(process) => (process.otlp_http, "/v1/logs"),
-            Process::VictoriaLogs(peer) => (peer.address, "/insert/opentelemetry/v1/logs"),
+    pub(super) fn send_all(&self, input: &Input) -> io::Result<Duration> {
+        let (address, path, requests) = match (&self.process, &input.json_lines) {
+            (Process::Outrigger(process), _) => (process.otlp_http, "/v1/logs", &input.otlp),
+            (Process::VictoriaLogs(peer), None) => (peer.address, "/insert/opentelemetry/v1/logs", &input.otlp),
+            (Process::VictoriaLogs(peer), Some(json_lines)) => (peer.address, JSON_LINES_PATH, json_lines),
         };
         let next = AtomicUsize::new(0);
         let sender = || -> io::Result<()> {
@@ -142,7 +143,7 @@ impl Side {
     }
 
     /// Waits until the server has stopped working and changing files.
-    pub(super) fn wait_idle(&self) -> io::Result<()> {
+    fn wait_idle(&self) -> io::Result<()> {
         let (mut files, mut cpu, mut busy) = (FilesOf::default(), Duration::ZERO, Instant::now());
         wait_until(&format!("{} to go idle", self.name), || {
             let (files_now, cpu_now) = (FilesOf::dir(&self.store)?, cpu_of(self.id())?);
@@ -158,7 +159,7 @@ impl Side {
     pub(super) fn wait_flushed(&self, records: u64) -> io::Result<()> {
         if let Process::Outrigger(process) = &self.process {
             wait_until(&format!("{} to write its last part", self.name), || {
-                Ok(head_records_of(process, Signal::Logs)? <= records / UNFLUSHED_SHARE)
+                Ok(metric_of(process, "outrigger_part_records{signal=\"logs\"}")? >= records)
             })?;
         }
         self.wait_idle()
@@ -177,7 +178,7 @@ impl Side {
         }
     }
 
-    /// Opens a connection for [`Side::count`].
+    /// Opens a connection for queries.
     pub(super) fn connect(&self) -> io::Result<HttpConnection> {
         match &self.process {
             Process::Outrigger(process) => HttpConnection::connect(process.web, TIMEOUT),
@@ -185,38 +186,20 @@ impl Side {
         }
     }
 
-    /// The filter in this server's language.
-    pub(super) fn query_of<'q>(&self, query: &'q QueryCase) -> &'q str {
-        match &self.process {
-            Process::Outrigger(_) => &query.ours,
-            Process::VictoriaLogs(_) => &query.peers,
-        }
-    }
-
-    /// Counts the records that match a filter, and returns the time until the last byte of the response too.
-    pub(super) fn count(
-        &self,
-        connection: &mut HttpConnection,
-        filter: &str,
-        range: TimeRange,
-    ) -> io::Result<(Duration, u64)> {
-        let (path, pointer) = match &self.process {
-            Process::Outrigger(_) => ("/api/v1/logs/query?q", "/rows/0/0"),
-            Process::VictoriaLogs(_) => ("/select/logsql/query?query", "/n"),
+    /// The path and parameters of a query; `None` if this server does not know the language.
+    pub(super) fn target(&self, language: Language, query: &str, range: TimeRange) -> Option<String> {
+        let is_log_query = query.starts_with('{');
+        let [query, start, end] = [query, &range.start.to_string(), &range.end.to_string()].map(percent_encoded);
+        let path = match (&self.process, language) {
+            (Process::Outrigger(_), Language::Search) => "/api/v1/logs/query?q",
+            (Process::Outrigger(_), Language::LogQl) if is_log_query => "/loki/api/v1/query_range?limit=100&query",
+            (Process::Outrigger(_), Language::LogQl) => {
+                return Some(format!("/loki/api/v1/query?query={query}&time={end}"));
+            }
+            (Process::VictoriaLogs(_), Language::LogsQl) => "/select/logsql/query?query",
+            (Process::Outrigger(_) | Process::VictoriaLogs(_), _) => return None,
         };
-        let [query, start, end] =
-            [format!("{filter} | stats count() as n"), range.start.to_string(), range.end.to_string()]
-                .map(|text| percent_encoded(&text));
-        let target = format!("{path}={query}&start={start}&end={end}");
-        let begun = Instant::now();
-        let response = connection.request("GET", &target, &[], &[])?;
-        let delay = begun.elapsed();
-        let page = response.json().unwrap_or_default();
-        let count = page.pointer(pointer).and_then(|count| count.as_u64().or_else(|| count.as_str()?.parse().ok()));
-        match count {
-            Some(count) if response.status == 200 && page["cut_short"].is_null() => Ok((delay, count)),
-            _ => Err(io::Error::other(format!("{} answered {filter} with {}", self.name, response.text()))),
-        }
+        Some(format!("{path}={query}&start={start}&end={end}"))
     }
 }
 

@@ -2,12 +2,19 @@ use super::*;
 
 #[test]
 fn a_ratio_is_our_median_over_the_other_sides() {
-    let column = |name, rounds: [f64; 3]| Column { name, rounds: rounds.map(|figure| [figure; ROWS.len()]).to_vec() };
-    let columns = [column("ours", [9.0, 1.0, 2.0]), column("Peer", [8.0, 7.0, 90.0])];
-    let text = render(&columns);
-    assert!(text.starts_with("|  | ratio to Peer | ours | Peer |\n"), "{text}");
-    assert!(text.contains("| peak memory, MiB | **0.25** | 2.0 | 8.0 |\n"), "{text}");
-    assert_eq!(ratios(&columns)[0], ("cpu_over_peer".to_owned(), 0.25));
+    let mut table = Table::new("JSON", 10);
+    for (ours, peers) in [(9.0, 8.0), (1.0, 7.0), (2.0, 90.0)] {
+        for (label, ours) in [("top, ms", ours), ("sort, ms", ours * 16.0)] {
+            table.add(RowKind::Query, label, OURS, ours);
+            table.add(RowKind::Query, label, BEFORE, ours * 2.0);
+            table.add(RowKind::Query, label, DUCKDB, peers);
+        }
+    }
+    let tables = [table];
+    let text = render(&tables);
+    assert!(text.contains("| JSON over DuckDB: geometric mean of queries | 2.00 | **1.00** |\n"), "{text}");
+    assert!(text.contains("| top, ms | **0.50** | **0.25** | 2.0 | 4.0 | 8.0 |\n"), "{text}");
+    assert_eq!(ratios(&tables)[1], ("json_over_duckdb_worst_query".to_owned(), 4.0));
 }
 
 #[test]
