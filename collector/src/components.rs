@@ -9,7 +9,7 @@ use api::NameIndexes;
 use api::{Api, ApiState, ViewStore};
 use api_core::state::SignalStore;
 use api_core::state::{MetricStores, QueryState};
-use basics::{Clock, Disk, MemoryBudget};
+use basics::{Clock, Disk, MemoryBudget, TenantName};
 use engine::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
 use live_series::LiveSeriesSettings;
@@ -175,6 +175,22 @@ pub fn check_data(
     let metrics = MetricStore::check(disk, &data_dir.join(metrics::STORE_DIR))?;
     found.push((Telemetry::Metrics, metrics));
     Ok(found)
+}
+
+/// Returns DuckDB SQL that creates a view for each signal of a tenant; `None` for an unknown tenant. See [`record_store::sql_view`].
+pub fn sql_views(
+    disk: &Arc<dyn Disk>,
+    data_dir: &Path,
+    tenant: &TenantName,
+    fields: &[String],
+) -> Result<Option<String>, CollectorError> {
+    let Some(tenant) = TenantDirectory::open(disk.clone(), data_dir)?.find(tenant) else { return Ok(None) };
+    let mut statements = vec![record_store::SQL_MACROS.to_owned()];
+    for signal in Signal::ALL {
+        let view = record_store::sql_view(signal, disk, &data_dir.join(store_dir(signal)), tenant, fields);
+        statements.push(view.map_err(|source| CollectorError::Store { signal: signal.into(), source })?);
+    }
+    Ok(Some(statements.join("\n")))
 }
 
 /// Verifies the files of silences and saved rules. Gives the name of each, and its number of entries or its damage.

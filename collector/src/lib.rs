@@ -28,7 +28,7 @@ mod threads;
 pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
 pub use alerts::rule_files::{RulesReport, check_rules};
 pub use alerts::{AlertReceiver, Matcher};
-pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build};
+pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig,
     ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig,

@@ -6,7 +6,7 @@ use crate::cache_command::CacheCommand;
 use crate::check_command::CheckArgs;
 use crate::compare_command::CompareArgs;
 use crate::connection::ConnectionArgs;
-use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs, RestoreArgs};
+use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs, RestoreArgs, SqlArgs};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::diff_command::DiffArgs;
@@ -176,6 +176,8 @@ pub(crate) enum DataCommand {
     Restore(RestoreArgs),
     /// Verify stored records and rebuild damaged indexes from them
     RebuildIndex(CheckDataArgs),
+    /// Print SQL that creates DuckDB views of the stored logs and spans
+    Sql(SqlArgs),
     /// Take over a collector's data from the bucket, into an empty data directory or (with --url) a running collector
     Adopt(AdoptArgs),
     /// Download the parts that exist only in the bucket, so that the data directory works without it

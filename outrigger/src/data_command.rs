@@ -1,18 +1,20 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup`, `restore` and the commands that need the bucket have modules of their own.
+//! `backup`, `restore`, `sql` and the commands that need the bucket have modules of their own.
 
 mod archive;
 mod backup;
 mod bucket;
 mod files;
 mod restore;
+mod sql;
 
 pub(crate) use backup::{BackupArgs, backup};
 pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
 pub(crate) use files::refuse_unfinished;
 pub(crate) use restore::{RestoreArgs, restore};
+pub(crate) use sql::{SqlArgs, sql};
 
 use crate::command_line::ConfigArgs;
 use crate::config;

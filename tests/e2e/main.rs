@@ -80,4 +80,5 @@ mod suite_sdks {
     mod outside_readers;
     mod real_input;
     mod shop;
+    mod sql_views;
 }

@@ -167,6 +167,8 @@ pub(crate) const SUITES: &[Suite] = &[
             "tests/e2e/outside_readers",
             "tests/e2e/real_input",
             "tests/e2e/shop",
+            "tests/e2e/sql_views",
+            "collector/storage/record-store/src/sql_view",
         ],
         needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],

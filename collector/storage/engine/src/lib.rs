@@ -53,7 +53,7 @@ pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
     MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
     SealReport, SealWriter, SeriesTombstones, SideFiles, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot,
-    TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
+    TenantFiles, TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };
 pub use store::{HeldPart, HeldStore, evicted_files};
 

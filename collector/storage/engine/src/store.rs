@@ -45,7 +45,7 @@ pub use lifecycle::Lifecycle;
 pub use live_part::LivePart;
 pub use merge::{MergeJob, MergeOutcome, MergeReport, MergedPart};
 pub use publish::{HeldPart, HeldStore, evicted_files};
-pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot};
+pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot, TenantFiles};
 pub use remote::{RemoteFile, RemoteParts, SideFiles};
 pub use seal::{FrozenHead, SealReport, SealWriter};
 pub use tombstones::{orphan_tombstones, prepare_tombstones, tombstone_files};

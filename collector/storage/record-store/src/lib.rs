@@ -20,6 +20,7 @@ mod logs;
 mod patterns;
 mod snapshot;
 mod spans;
+mod sql_view;
 mod store;
 mod streams;
 pub mod traffic;
@@ -33,4 +34,5 @@ pub use engine::{
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
 pub use snapshot::{CollectorView, Snapshot};
+pub use sql_view::{SQL_MACROS, sql_view};
 pub use store::{DELETE_RECORDS_MAX, RecordStore, days_left};

@@ -136,6 +136,11 @@ impl Part {
         Ok((0..count).map(group).collect())
     }
 
+    /// The names of the columns of its Parquet file, in order.
+    pub fn column_names(&self) -> Result<Vec<String>, PartError> {
+        Ok(self.contents()?.metadata.schema().fields().iter().map(|field| field.name().clone()).collect())
+    }
+
     /// The distinct streams of its records.
     pub fn streams(&self) -> Result<Arc<[Arc<Stream>]>, PartError> {
         Ok(self.contents()?.streams.clone())
@@ -155,9 +160,13 @@ impl Part {
     /// Passes the keys of its records' own attributes to `each`. False when they were too many to be listed, so that
     /// some are missing.
     pub fn for_each_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
-        let contents = self.contents()?;
-        contents.typed.iter().for_each(|typed| each(&typed.key));
-        let others = contents.other_keys()?;
+        self.contents()?.typed.iter().for_each(|typed| each(&typed.key));
+        self.for_each_rest_key(each)
+    }
+
+    /// Like [`Part::for_each_key`], for the keys that some record has outside of the typed columns.
+    pub fn for_each_rest_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
+        let others = self.contents()?.other_keys()?;
         others.iter().flat_map(OtherKeys::iter).for_each(each);
         Ok(others.is_some())
     }

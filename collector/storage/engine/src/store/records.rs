@@ -10,10 +10,12 @@ mod hide;
 mod prefetch;
 mod rebuild;
 mod removal;
+mod tenant_files;
 mod tombstone_file;
 
 pub use hide::DeletedRecords;
 pub use rebuild::RebuildReport;
+pub use tenant_files::TenantFiles;
 
 use super::{
     FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartFormat, PartKind, SealWriter, Store, StoreCheck,

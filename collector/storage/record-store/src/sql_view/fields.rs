@@ -1,0 +1,197 @@
+//! Finds the fields of some parts and the places where each is stored, and writes the expression that reads a field.
+//!
+//! Start at [`Fields::add`], then [`Fields::values`].
+
+use super::quoting::{pointers, string};
+use engine::{LivePart, PartError};
+use model::{Signal, path};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Most fields of a view. DuckDB binds all of them for each query.
+const VIEW_FIELDS_MAX: usize = 500;
+/// Most keys that are remembered. Beyond it, only keys with a typed column are added.
+const KEYS_MAX: usize = 100_000;
+
+/// The fields of the parts that were added.
+#[derive(Default)]
+pub(super) struct Fields {
+    places: BTreeMap<Key, Places>,
+    /// The typed columns, by their names in files.
+    columns: BTreeMap<String, StoredColumn>,
+    /// Whether some keys are unknown, so that any attribute may be anywhere.
+    has_unlisted_keys: bool,
+}
+
+/// A typed column of one or more files.
+#[derive(Clone)]
+pub(super) struct StoredColumn {
+    pub(super) alias: String,
+    /// The start of its name, such as `int` or `body:str`.
+    kind: String,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    Body(String),
+    Attribute(String),
+}
+
+#[derive(Default)]
+struct Places {
+    is_requested: bool,
+    columns: Vec<StoredColumn>,
+    /// The records of the parts in which it has a column.
+    record_count: u64,
+    is_in_rest: bool,
+    is_in_scope: bool,
+    is_in_resource: bool,
+}
+
+impl Fields {
+    pub(super) fn new(signal: Signal, requested: &[String]) -> Fields {
+        let places = requested.iter().map(|name| {
+            let path = name.strip_prefix("body.").filter(|_| signal == Signal::Logs);
+            let key = path.map_or(Key::Attribute(name.clone()), |path| Key::Body(path.to_owned()));
+            (key, Places { is_requested: true, ..Places::default() })
+        });
+        Fields { places: places.collect(), ..Fields::default() }
+    }
+
+    pub(super) fn add(&mut self, part: &LivePart, column_names: &[String]) -> Result<(), PartError> {
+        for name in column_names {
+            let Some((kind, key)) = parse_column_name(name) else { continue };
+            let places = self.places.entry(key).or_default();
+            places.record_count += part.entry().records;
+            if !self.columns.contains_key(name) {
+                let column = StoredColumn { alias: format!("c{}", self.columns.len()), kind };
+                places.columns.push(column.clone());
+                self.columns.insert(name.clone(), column);
+            }
+        }
+        for stream in part.part().streams()?.iter() {
+            stream.scope.iter().for_each(|(key, _)| self.note(key, |places| places.is_in_scope = true));
+            stream.resource.iter().for_each(|(key, _)| self.note(key, |places| places.is_in_resource = true));
+        }
+        let are_listed = part.part().for_each_rest_key(&mut |key| self.note(key, |places| places.is_in_rest = true))?;
+        self.has_unlisted_keys |= !are_listed;
+        Ok(())
+    }
+
+    /// True when every attribute, and every field with a typed column, is among [`Fields::values`].
+    pub(super) fn is_complete(&self) -> bool {
+        !self.has_unlisted_keys && self.places.len() <= VIEW_FIELDS_MAX
+    }
+
+    pub(super) fn column(&self, name: &str) -> Option<&StoredColumn> {
+        self.columns.get(name)
+    }
+
+    pub(super) fn columns(&self) -> impl Iterator<Item = &StoredColumn> {
+        self.columns.values()
+    }
+
+    /// The name and expression of each field. Of names that DuckDB cannot tell apart, fields of bodies come first, then lower case.
+    pub(super) fn values(&self) -> impl Iterator<Item = (String, String)> {
+        let mut fields: Vec<(&Key, &Places)> = self.places.iter().collect();
+        fields.sort_by_key(|(_, places)| Reverse((places.is_requested, places.record_count, places.is_in_resource)));
+        fields.truncate(VIEW_FIELDS_MAX);
+        fields.sort_by_cached_key(|(key, _)| (key.name().to_ascii_lowercase(), Reverse(key.name()), *key));
+        fields.into_iter().map(|(key, places)| {
+            let mut sources: Vec<String> = places.columns.iter().map(StoredColumn::text).collect();
+            match key {
+                Key::Body(path) => sources.extend(self.unshredded_sources(path)),
+                Key::Attribute(key) => sources.extend(self.untyped_sources(key)),
+            }
+            sources.push("NULL::VARCHAR".to_owned());
+            (key.name(), format!("coalesce({})", sources.join(", ")))
+        })
+    }
+
+    /// Reads a field of a body from the text that was not shredded, and from the lists that its path leads into.
+    fn unshredded_sources(&self, path: &str) -> Vec<String> {
+        let json_column = |path: &str| Some(&self.column(&format!("body:json:{path}"))?.alias);
+        let mut text = format!("outrigger_unshredded(body, skeleton, {}, {})", string(path), pointers(path));
+        if let Some(alias) = json_column(path) {
+            // Where the column holds JSON's null, the skeleton has only a placeholder.
+            text = format!("if({alias} IS NULL, {text}, NULL)");
+        }
+        let in_list = |(list, rest)| Some(format!("outrigger_json({}, {}, false)", json_column(list)?, pointers(rest)));
+        [text].into_iter().chain(path::halves(path).filter_map(in_list)).collect()
+    }
+
+    /// Reads an attribute from the record, the scope and the resource, in the order of a search. A dotted key may lead into a map.
+    fn untyped_sources(&self, key: &str) -> Vec<String> {
+        let may_be = |key: &str, is_there: fn(&Places) -> bool| {
+            self.has_unlisted_keys || self.places.get(&Key::Attribute(key.to_owned())).is_some_and(is_there)
+        };
+        let json = |text: &str, path: &str| format!("outrigger_json({text}, {}, true)", pointers(path));
+        let mut sources = Vec::new();
+        if may_be(key, |places| places.is_in_rest) {
+            sources.push(format!("outrigger_rest(rest, {})", string(key)));
+        }
+        for (map, path) in path::halves(key).filter(|(map, _)| may_be(map, |places| places.is_in_rest)) {
+            // Kinds 6 and 7 are lists and maps. A path does not lead into a string.
+            sources.push(json(
+                &format!("outrigger_rest(list_filter(rest, lambda entry: entry.kind >= 6), {})", string(map)),
+                path,
+            ));
+        }
+        let keys = || path::halves(key).map(|(map, _)| map).chain([key]);
+        if keys().any(|key| may_be(key, |places| places.is_in_scope)) {
+            sources.push(json("json_extract(scope, '/attributes')", key));
+        }
+        if keys().any(|key| may_be(key, |places| places.is_in_resource)) {
+            sources.push(json("resource", key));
+        }
+        sources
+    }
+
+    fn note(&mut self, key: &str, mark: fn(&mut Places)) {
+        if self.places.len() < KEYS_MAX {
+            mark(self.places.entry(Key::Attribute(key.to_owned())).or_default());
+        } else {
+            self.has_unlisted_keys = true;
+        }
+    }
+}
+
+impl StoredColumn {
+    /// For strings of lines, defines the further column in which references are resolved.
+    pub(super) fn written(&self) -> Option<String> {
+        let StoredColumn { alias, kind } = self;
+        (kind == "body:str").then(|| format!("outrigger_written({alias}, time, trace_id, span_id) AS {alias}_written"))
+    }
+
+    /// For a column of lines, its argument to `format`. One null argument would make the whole line null.
+    pub(super) fn format_argument(&self) -> Option<String> {
+        let suffix = if self.kind.strip_prefix("body:")? == "str" { "_written" } else { "" };
+        Some(format!("coalesce({}{suffix}, '0')", self.alias))
+    }
+
+    fn text(&self) -> String {
+        let StoredColumn { alias, kind } = self;
+        match kind.as_str() {
+            "body:str" => format!("outrigger_unescaped({alias}_written)"),
+            "body:json" => format!("outrigger_json({alias}, ['$'], false)"),
+            _ => format!("{alias}::VARCHAR"),
+        }
+    }
+}
+
+impl Key {
+    fn name(&self) -> String {
+        match self {
+            Key::Body(path) => format!("body.{path}"),
+            Key::Attribute(key) => key.clone(),
+        }
+    }
+}
+
+/// The kind and key of a typed column.
+fn parse_column_name(name: &str) -> Option<(String, Key)> {
+    match name.split_once(':')? {
+        ("body", rest) => rest.split_once(':').map(|(kind, path)| (format!("body:{kind}"), Key::Body(path.to_owned()))),
+        (kind, key) => Some((kind.to_owned(), Key::Attribute(key.to_owned()))),
+    }
+}

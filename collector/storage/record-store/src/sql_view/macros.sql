@@ -1,0 +1,62 @@
+-- Reads a field as a number. NaN becomes null, because DuckDB ranks it above all numbers.
+CREATE OR REPLACE MACRO number(text) AS nullif(TRY_CAST(text AS DOUBLE), 'NaN'::DOUBLE);
+
+-- The remaining macros serve the views. `[… FOR name IN [value]][1]` computes a value once.
+CREATE OR REPLACE MACRO outrigger_id(id) AS nullif(lower(hex(id)), repeat('00', octet_length(id)));
+
+-- An attribute without a column.
+CREATE OR REPLACE MACRO outrigger_rest(rest, wanted) AS [
+    CASE entry.kind
+        WHEN 0 THEN NULL
+        WHEN 2 THEN (entry.bits = 1)::VARCHAR
+        WHEN 3 THEN entry.bits::BIT::BIGINT::VARCHAR
+        WHEN 4 THEN entry.bits::BIT::DOUBLE::VARCHAR
+        ELSE entry.text
+    END
+    FOR entry IN list_filter(rest, lambda entry: entry.key = wanted)][1];
+
+-- The value at the first JSON pointer that has one.
+CREATE OR REPLACE MACRO outrigger_json(text, pointers, with_objects) AS [
+    CASE WHEN with_objects OR NOT starts_with(found, '{') THEN found ->> '$' END
+    FOR found IN [list_any_value(try(json_extract(text, pointers)))]][1];
+
+CREATE OR REPLACE MACRO outrigger_logfmt_pair() AS '[^\s="[:cntrl:]]+(?:=(?:"(?:[^"\\\n\r]|\\.)*"|[^\s"]\S*)?)?';
+
+CREATE OR REPLACE MACRO outrigger_logfmt(line, key) AS [
+    CASE
+        WHEN pair = key THEN 'true'
+        WHEN NOT starts_with(pair, key || '="') THEN pair[length(key) + 2:]
+        ELSE list_aggregate([
+            replace(replace(replace(replace(piece, '\n', chr(10)), '\r', chr(13)), '\t', chr(9)), '\', '')
+            FOR piece IN split(pair[length(key) + 3:-2], '\\')], 'string_agg', '\')
+    END
+    FOR pair IN list_filter(regexp_extract_all(line, outrigger_logfmt_pair()), lambda pair: split_part(pair, '=', 1) = key)][1];
+
+-- A logfmt line has only pairs and bare keys, and more pairs.
+CREATE OR REPLACE MACRO outrigger_is_logfmt(line) AS
+    regexp_full_match(line, '\s*(?:' || outrigger_logfmt_pair() || '(?:[ \t]+|\s*$))+')
+    AND list_sum([if(contains(pair, '='), 1, -1) FOR pair IN regexp_extract_all(line, outrigger_logfmt_pair())]) > 0;
+
+-- A field that is still in a body or in its skeleton. Each placeholder is replaced with a number, so that no other column is read.
+CREATE OR REPLACE MACRO outrigger_unshredded(body, skeleton, path, pointers) AS
+    CASE WHEN contains(body || skeleton, split_part(path, '.', -1)) OR contains(body || skeleton, '\') THEN [
+        CASE
+            WHEN regexp_matches(line, '^\s*\{') THEN outrigger_json(line, pointers, false)
+            WHEN outrigger_is_logfmt(line) THEN outrigger_logfmt(line, path)
+        END
+        FOR line IN [concat(body, regexp_replace(skeleton, '(\{)\{|(\})\}|\{(\d+)[^}]*\}', '\1\2\3', 'g'))]][1]
+    END;
+
+-- A string of a line as it was written, with its reference to the record's time or ids resolved.
+CREATE OR REPLACE MACRO outrigger_written(text, time, trace_id, span_id) AS
+    CASE
+        WHEN text IS NULL OR NOT starts_with(text, '\') THEN text
+        WHEN text[2] = 'T' THEN lower(hex(trace_id)) || text[3:]
+        WHEN text[2] = 'S' THEN lower(hex(span_id)) || text[3:]
+        WHEN text[2] BETWEEN '0' AND '9' THEN
+            rtrim(strftime(make_timestamp_ns(epoch_ns(time)), '%Y-%m-%dT%H:%M:%S.%n')[:20 + text[2]::INTEGER], '.') || text[3:]
+        ELSE text
+    END;
+
+CREATE OR REPLACE MACRO outrigger_unescaped(text) AS
+    if(contains(text, '\'), coalesce(try(('"' || text || '"') ->> '$'), text), text);
