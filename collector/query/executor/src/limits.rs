@@ -20,13 +20,13 @@ pub(crate) const GROUP_RECORD_BYTES: u64 = 256;
 pub(crate) const PICKED_BYTES: u64 = 1 << 20;
 /// The texts of a picked record are estimated at this many times the average, since records differ in length.
 pub(crate) const PICKED_SHARE: u64 = 4;
-/// Most workers of one query.
-pub(crate) const WORKERS_MAX: usize = 8;
 /// The cost of consulting a row group's index, in the units of [`filter::QueryGuard::spend`].
 pub(crate) const WORK_PER_GROUP: usize = 4 * 1_024;
 
 /// A pipeline reserves memory in steps of this size, or exactly what it needs when less is left.
 pub(crate) const HELD_STEP_BYTES: u64 = 16 * 1_024;
+/// Rows that are copied into columns are passed on once their values take this much. It is not charged.
+pub(crate) const ROW_BUFFER_BYTES: u64 = 256 * 1_024;
 /// Memory of a hash table entry without its key's bytes: its slot, twice since tables grow by doubling, and allocator
 /// overhead.
 pub const ENTRY_BYTES: u64 = 96;

@@ -13,18 +13,23 @@
 //! The pipes, one file each: [`step`] (`where`, and beside it [`parse`] and [`fields`]), [`stats`], [`top`],
 //! [`patterns`], [`sort`] and [`first`], [`context`]. `limit` has no file: it is a number of rows.
 //!
+//! `stats`, `top` and `sort | limit` work on columns: see [`chunk`].
+//!
 //! A pipe that groups or sorts is fed by as many workers as are free. [`sliding`] answers many ranges with one scan.
 //!
 //! Start at [`pipeline`].
 
-mod alike;
+mod best;
 mod cell;
 mod check;
+mod chunk;
+mod column;
 mod context;
 mod fields;
 mod first;
 mod gather;
 mod groups;
+mod keys;
 mod parse;
 mod patterns;
 mod sliding;
@@ -35,13 +40,12 @@ mod tally;
 mod top;
 mod view;
 
-pub(crate) use alike::place_in;
 pub use cell::Cell;
 pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
 pub use sliding::{SlidingRequest, sliding};
 pub(crate) use step::all_fields_of_filter;
-pub(crate) use view::{Base, Row, View, touch_position};
+pub(crate) use view::{Base, Row, View, place_in, touch_position};
 
 use crate::arrivals::ArrivalCursor;
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
@@ -53,6 +57,7 @@ use gather::{Target, make_rows, make_sorted_rows};
 use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};
 use record_store::{RecordColumns, Snapshot};
+use sort::Wanted;
 use stats::Stats;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -159,6 +164,7 @@ pub fn pipeline_with_late(
     if progress.stop == Some(Stop::Cancelled) {
         return Err(QueryError::Cancelled);
     }
+    plan.choose_fields_early()?;
     let rate_range = rate_range(scan.range(), request.now);
     let mut run = Run { snapshot, sources: &scan.sources, plan: &plan, rate_range, flaw: None, work: Work::default() };
     let mut state = PipelineState { columns: plan.columns.clone(), ..PipelineState::default() };
@@ -198,11 +204,19 @@ struct Plan {
     columns: Option<Vec<Arc<Field>>>,
     /// The first pipe that looks at more than one row, and those after it.
     rest: Vec<Pipe>,
+    /// One more than is shown, which tells whether there are more.
+    rows_max: usize,
 }
 
 impl Plan {
     fn new(request: &PipelineRequest) -> Result<Plan, QueryError> {
-        let mut plan = Plan { filter: request.filter.clone(), steps: Vec::new(), columns: None, rest: Vec::new() };
+        let mut plan = Plan {
+            filter: request.filter.clone(),
+            steps: Vec::new(),
+            columns: None,
+            rest: Vec::new(),
+            rows_max: request.rows_max.saturating_add(1),
+        };
         let mut pipes = request.pipes.iter();
         for pipe in pipes.by_ref() {
             match (pipe, RowStep::new(pipe)?) {
@@ -223,6 +237,18 @@ impl Plan {
         plan.rest.extend(pipes.cloned());
         check::check(request)?;
         Ok(plan)
+    }
+
+    /// After the scan: makes the `fields` of `sort | limit | fields` a step, so that no other column of the result is read.
+    fn choose_fields_early(&mut self) -> Result<(), QueryError> {
+        if let [Pipe::Sort(_), Pipe::Limit(_), pipe @ Pipe::Fields(_), ..] = &self.rest[..]
+            && let Some(step) = RowStep::new(pipe)?
+        {
+            choose(&mut self.columns, &step);
+            self.steps.push(step);
+            self.rest.remove(2);
+        }
+        Ok(())
     }
 }
 
@@ -299,7 +325,9 @@ impl Run<'_> {
     ) -> Result<(), Stop> {
         let Run { sources, plan, .. } = *self;
         match target {
-            Target::Groups(groups) => state.become_table(groups.finish(guard, held)?),
+            Target::Groups(groups) => {
+                state.become_table(groups.finish(Wanted::by(&plan.rest[1..], plan.rows_max), guard, held)?)
+            }
             Target::Sort(sorter) => state.rows = sorter.finish(guard)?,
             Target::First(first) => {
                 state.rows = make_sorted_rows(sources, &plan.steps, first.into_sorted(guard, held)?, held, guard)?
@@ -355,11 +383,8 @@ impl Run<'_> {
             // Pipes were checked before anything was read.
             let groups = groups_of(pipe, self.rate_range).ok().flatten();
             if let Some(mut groups) = groups {
-                for mut row in std::mem::take(&mut state.rows) {
-                    groups.add(&row.view(), guard, held)?;
-                    held.give_back(row.bytes);
-                }
-                state.become_table(groups.finish(guard, held)?);
+                groups.add_rows(std::mem::take(&mut state.rows), guard, held)?;
+                state.become_table(groups.finish(Wanted::default(), guard, held)?);
             } else if let Ok(Some(step)) = RowStep::new(pipe) {
                 for mut row in std::mem::take(&mut state.rows) {
                     if step.run_on_row(&mut row, guard, held)? {

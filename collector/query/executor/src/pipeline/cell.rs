@@ -6,7 +6,7 @@
 use crate::result;
 use basics::Timestamp;
 use filter::{Number, QueryGuard, Stop};
-use model::{Amount, AmountKind, Value};
+use model::{Amount, AmountKind, Field, RecordField, SpanId, TraceId, Value};
 use std::cmp::Ordering;
 
 /// One value of a row.
@@ -22,12 +22,30 @@ pub enum Cell {
     Value(Value),
 }
 
+/// A borrowed [`Cell`]. An id is equal to its text, which is printed only when it is needed.
+#[derive(Debug, Clone, Copy)]
+// A wide tag aligns the ids, so that a value is copied in whole words.
+#[repr(u64)]
+pub(super) enum CellRef<'a> {
+    Missing,
+    Time(i64),
+    Duration(i64),
+    Bool(bool),
+    Int(i64),
+    Double(f64),
+    Str(&'a str),
+    TraceId([u8; 16]),
+    SpanId([u8; 8]),
+    /// The empty value, bytes, a list or a map.
+    Other(&'a Value),
+}
+
 /// What decides the order first.
 enum Rank<'a> {
     Bool(bool),
     Number(Number),
     Amount(Amount),
-    Time(Timestamp),
+    Time(i64),
     Text(&'a str),
     Structured,
     Nothing,
@@ -49,93 +67,147 @@ impl Rank<'_> {
 }
 
 impl Cell {
-    /// Bools, then numbers (including numeric strings), durations, sizes, times, strings, everything else, and missing
-    /// values.
+    pub(super) fn of_count(count: u64) -> Cell {
+        Cell::Value(Value::Int(i64::try_from(count).unwrap_or(i64::MAX)))
+    }
+
+    #[inline]
+    pub(super) fn borrowed(&self) -> CellRef<'_> {
+        match self {
+            Cell::Missing => CellRef::Missing,
+            Cell::Time(time) => CellRef::Time(time.0),
+            Cell::Duration(nanos) => CellRef::Duration(*nanos),
+            Cell::Value(value) => CellRef::of(value),
+        }
+    }
+
+    /// See [`CellRef::compare`].
     pub(crate) fn compare(&self, other: &Cell) -> Ordering {
-        let (left, right) = (self.rank(), other.rank());
-        let by_rank = match (&left, &right) {
-            (Rank::Bool(left), Rank::Bool(right)) => left.cmp(right),
-            (Rank::Number(left), Rank::Number(right)) => left.compare(*right).unwrap_or(Ordering::Equal),
-            (Rank::Amount(left), Rank::Amount(right)) if left.kind == right.kind => {
-                left.quantity.total_cmp(&right.quantity)
-            }
-            (Rank::Time(left), Rank::Time(right)) => left.cmp(right),
-            (Rank::Text(left), Rank::Text(right)) => return left.cmp(right),
-            _ => left.class().cmp(&right.class()),
-        };
-        // Different values must not compare as equal.
-        by_rank.then_with(|| self.key().cmp(&other.key()))
-    }
-
-    /// True for a value that has no rank when rows are sorted.
-    pub(crate) fn is_nothing(&self) -> bool {
-        matches!(self, Cell::Missing | Cell::Value(Value::Empty))
-    }
-
-    fn rank(&self) -> Rank<'_> {
-        match self {
-            Cell::Missing | Cell::Value(Value::Empty) => Rank::Nothing,
-            Cell::Time(time) => Rank::Time(*time),
-            Cell::Duration(nanos) => Rank::Amount(Amount::of_nanos(*nanos)),
-            Cell::Value(Value::Bool(flag)) => Rank::Bool(*flag),
-            Cell::Value(Value::Str(text)) => match (Number::parse(text), Amount::parse(text)) {
-                (Some(number), _) => Rank::Number(number),
-                (None, Some(amount)) => Rank::Amount(amount),
-                (None, None) => Rank::Text(text),
-            },
-            Cell::Value(value) => number_of(value).map_or(Rank::Structured, Rank::Number),
-        }
-    }
-
-    fn key(&self) -> String {
-        let mut key = String::new();
-        self.write_key(&mut key);
-        key
-    }
-
-    /// Appends a key that is equal only for the same values, and ends with a byte that occurs nowhere else in it.
-    pub(crate) fn write_key(&self, out: &mut String) {
-        match self {
-            Cell::Missing => out.push('-'),
-            Cell::Time(time) => {
-                out.push('@');
-                out.push_str(&time.0.to_string());
-            }
-            Cell::Duration(nanos) => {
-                out.push('=');
-                Value::Str(Amount::of_nanos(*nanos).to_string().into()).write_text_form(out);
-            }
-            Cell::Value(value) => {
-                out.push('=');
-                value.write_text_form(out);
-            }
-        }
-        out.push('\0');
+        self.borrowed().compare(&other.borrowed())
     }
 
     /// Its heap memory.
     pub(crate) fn bytes(&self) -> u64 {
-        match self {
-            Cell::Missing | Cell::Time(_) | Cell::Duration(_) => 0,
-            Cell::Value(value) => result::behind(value),
+        self.borrowed().bytes() as u64
+    }
+}
+
+impl<'a> CellRef<'a> {
+    #[inline]
+    pub(super) fn of(value: &'a Value) -> CellRef<'a> {
+        match value {
+            Value::Bool(flag) => CellRef::Bool(*flag),
+            Value::Int(number) => CellRef::Int(*number),
+            Value::Double(number) => CellRef::Double(*number),
+            Value::Str(text) => CellRef::Str(text),
+            Value::Empty | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => CellRef::Other(value),
         }
     }
 
-    /// The amount, if the whole value is one with a unit.
-    pub(crate) fn amount(&self) -> Option<Amount> {
+    /// Turns a printed id back into the form in which the field is stored, so that both have the same key.
+    pub(super) fn in_form_of(self, field: &Field) -> CellRef<'a> {
+        let CellRef::Str(text) = self else { return self };
+        let id = match field {
+            Field::TraceId => text.parse().map(|id: TraceId| CellRef::TraceId(*id.bytes())),
+            Field::SpanId | Field::Record(RecordField::ParentSpanId) => {
+                text.parse().map(|id: SpanId| CellRef::SpanId(*id.bytes()))
+            }
+            _ => return self,
+        };
+        id.ok().filter(|_| !text.bytes().any(|byte| byte.is_ascii_uppercase())).unwrap_or(self)
+    }
+
+    pub(super) fn to_cell(self) -> Cell {
+        Cell::Value(match self {
+            CellRef::Missing => return Cell::Missing,
+            CellRef::Time(nanos) => return Cell::Time(Timestamp(nanos)),
+            CellRef::Duration(nanos) => return Cell::Duration(nanos),
+            CellRef::Bool(flag) => Value::Bool(flag),
+            CellRef::Int(number) => Value::Int(number),
+            CellRef::Double(number) => Value::Double(number),
+            CellRef::Str(text) => Value::Str(text.into()),
+            CellRef::TraceId(id) => Value::Str(format!("{:032x}", u128::from_be_bytes(id)).into()),
+            CellRef::SpanId(id) => Value::Str(format!("{:016x}", u64::from_be_bytes(id)).into()),
+            CellRef::Other(value) => value.clone(),
+        })
+    }
+
+    /// The size of what it borrows.
+    #[inline]
+    pub(super) fn bytes(&self) -> usize {
         match self {
-            Cell::Value(Value::Str(text)) => Amount::parse(text),
-            Cell::Duration(nanos) => Some(Amount::of_nanos(*nanos)),
-            Cell::Missing | Cell::Time(_) | Cell::Value(_) => None,
+            CellRef::Str(text) => text.len(),
+            CellRef::Other(value) => usize::try_from(result::behind(value)).expect("it is in memory"),
+            _ => 0,
         }
     }
 
-    /// The number, also of a numeric string; `None` for NaN.
-    pub(crate) fn number(&self) -> Option<Number> {
-        match self {
-            Cell::Missing | Cell::Time(_) | Cell::Duration(_) => None,
-            Cell::Value(Value::Str(text)) => Number::parse(text),
-            Cell::Value(value) => number_of(value),
+    /// True for a value that has no rank when rows are sorted.
+    #[inline]
+    pub(super) fn is_nothing(&self) -> bool {
+        matches!(self, CellRef::Missing | CellRef::Other(Value::Empty))
+    }
+
+    /// Bools, then numbers (including numeric strings), durations, sizes, times, strings, everything else, and missing
+    /// values.
+    #[inline(always)]
+    pub(super) fn compare(&self, other: &CellRef<'_>) -> Ordering {
+        match (self, other) {
+            (CellRef::Int(left), CellRef::Int(right))
+            | (CellRef::Time(left), CellRef::Time(right))
+            | (CellRef::Duration(left), CellRef::Duration(right)) => left.cmp(right),
+            (CellRef::Double(left), CellRef::Double(right)) if !left.is_nan() && !right.is_nan() => {
+                left.total_cmp(right)
+            }
+            _ => self.compare_ranks(other),
+        }
+    }
+
+    fn compare_ranks(&self, other: &CellRef<'_>) -> Ordering {
+        if matches!((self, other), (CellRef::Str(left), CellRef::Str(right)) if left == right) {
+            return Ordering::Equal;
+        }
+        let (Some(left), Some(right)) = (self.rank(), other.rank()) else {
+            return self.to_cell().compare(&other.to_cell());
+        };
+        let by_rank = match (&left, &right) {
+            (Rank::Bool(left), Rank::Bool(right)) => return left.cmp(right),
+            (Rank::Number(left), Rank::Number(right)) => left.compare(*right).unwrap_or(Ordering::Equal),
+            (Rank::Amount(left), Rank::Amount(right)) if left.kind == right.kind => {
+                left.quantity.total_cmp(&right.quantity)
+            }
+            (Rank::Time(left), Rank::Time(right)) => return left.cmp(right),
+            (Rank::Text(left), Rank::Text(right)) => return left.cmp(right),
+            _ => left.class().cmp(&right.class()),
+        };
+        // Different values must not compare as equal.
+        by_rank.then_with(|| self.text_form().cmp(&other.text_form()))
+    }
+
+    /// `None` for an id, whose text may read as a number.
+    #[inline]
+    fn rank(&self) -> Option<Rank<'a>> {
+        Some(match *self {
+            CellRef::Missing | CellRef::Other(Value::Empty) => Rank::Nothing,
+            CellRef::Time(nanos) => Rank::Time(nanos),
+            CellRef::Duration(nanos) => Rank::Amount(Amount::of_nanos(nanos)),
+            CellRef::Bool(flag) => Rank::Bool(flag),
+            CellRef::Int(number) => Rank::Number(Number::Int(number)),
+            CellRef::Double(number) if !number.is_nan() => Rank::Number(Number::Double(number)),
+            CellRef::Double(_) | CellRef::Other(_) => Rank::Structured,
+            CellRef::Str(text) => match Number::parse(text) {
+                Some(number) => Rank::Number(number),
+                None => Amount::parse(text).map_or(Rank::Text(text), Rank::Amount),
+            },
+            CellRef::TraceId(_) | CellRef::SpanId(_) => return None,
+        })
+    }
+
+    fn text_form(self) -> Option<String> {
+        match self.to_cell() {
+            Cell::Missing | Cell::Time(_) => None,
+            Cell::Duration(nanos) => Some(format!("\"{}\"", Amount::of_nanos(nanos))),
+            Cell::Value(value) => Some(value.to_string()),
         }
     }
 }
@@ -144,18 +216,4 @@ impl Cell {
 pub(crate) fn report_comparison(left: &[Cell], right: &[Cell], guard: &QueryGuard) -> Result<(), Stop> {
     let bytes: u64 = left.iter().chain(right).map(Cell::bytes).sum();
     guard.spend(size_of_val(left).saturating_add(usize::try_from(bytes).unwrap_or(usize::MAX)))
-}
-
-fn number_of(value: &Value) -> Option<Number> {
-    match value {
-        Value::Int(number) => Some(Number::Int(*number)),
-        Value::Double(number) if !number.is_nan() => Some(Number::Double(*number)),
-        Value::Double(_)
-        | Value::Empty
-        | Value::Str(_)
-        | Value::Bool(_)
-        | Value::Bytes(_)
-        | Value::Array(_)
-        | Value::Map(_) => None,
-    }
 }

@@ -3,16 +3,16 @@
 //! Only a record's sort keys are read; its other fields are read once it is known to be among the first. Workers pool
 //! their candidates after each slice, so that each rules out as many records as a single worker would.
 
-use super::cell::{Cell, report_comparison};
-use super::sort::{by_key, by_keys, bytes_of, ranked};
-use super::view::View;
+use super::cell::{Cell, CellRef, report_comparison};
+use super::chunk::Chunk;
+use super::column::Column;
+use super::sort::{by_key, by_keys, bytes_of};
 use crate::newest::FoundRecord;
-use crate::scan::Held;
+use crate::scan::{Held, Matches};
 use basics::{Reservation, try_sort_unstable_by};
-use filter::{QueryGuard, RowBitmap, Stop};
-use model::{Field, RecordField, SortKey};
+use filter::{QueryGuard, Stop};
+use model::{Field, SortKey};
 use parking_lot::Mutex;
-use record_store::RecordColumns;
 use std::cmp::{Ordering, Reverse};
 use std::sync::Arc;
 
@@ -51,57 +51,46 @@ impl First {
         self.keys.iter().map(|key| key.field.clone()).collect()
     }
 
-    /// The records that may be among the first; a numeric column rules out the others.
-    pub(crate) fn sift(&self, columns: RecordColumns<'_>, first_row: usize, records: RowBitmap) -> RowBitmap {
-        let (Some(key), Some((last, _))) = (self.keys.first(), &self.last) else { return records };
-        let (numbers, last) = match (&key.field, last.first()) {
-            (Field::Time, Some(Cell::Time(last))) => (Some(columns.batch().times()), last.0),
-            (Field::Record(RecordField::Duration), Some(Cell::Duration(last))) => {
-                (columns.spans().map(|spans| spans.durations()), *last)
-            }
-            _ => return records,
-        };
-        let Some(numbers) = numbers.and_then(|numbers| numbers.get(first_row..)) else { return records };
-        match key.is_descending {
-            true => records.retain(|row| numbers[row] >= last),
-            false => records.retain(|row| numbers[row] <= last),
-        }
-    }
-
-    /// Notes a record, unless enough others sort before it. Returns whether it was noted.
-    pub(crate) fn offer(
+    /// Notes the records of a chunk, except those that enough others sort before.
+    pub(super) fn add(
         &mut self,
-        view: &View<'_>,
-        found: impl FnOnce() -> FoundRecord,
+        chunk: &Chunk<'_>,
+        matches: &Matches<'_>,
         guard: &QueryGuard,
         held: &mut Held<'_>,
-    ) -> Result<bool, Stop> {
-        if self.found.len() >= self.found_max() {
-            self.settle(guard, held)?;
-        }
-        let Some((key, others)) = self.keys.split_first() else { return Ok(false) };
-        let cell = ranked(&key.field, view.value(&key.field, guard)?);
+    ) -> Result<(), Stop> {
+        let columns: Vec<_> = self.keys.iter().map(|key| chunk.column(&key.field)).collect();
+        let Some(leading) = columns.first() else { return Ok(()) };
         // Most records are ruled out by their first key.
-        if self.last.as_ref().is_some_and(|(last, _)| by_key(key, &cell, &last[0]).is_gt()) {
-            return Ok(false);
+        let may_lead = match &self.last {
+            Some((last, _)) => not_after(&self.keys[0], leading, &last[0].borrowed()),
+            None => vec![true; leading.values.len()],
+        };
+        if !may_lead.contains(&true) {
+            return Ok(());
         }
-        let mut cells = Vec::with_capacity(self.keys.len());
-        cells.push(cell);
-        for key in others {
-            cells.push(ranked(&key.field, view.value(&key.field, guard)?));
+        for row in (0..chunk.rows.len()).filter(|row| may_lead[leading.indexes[*row]]) {
+            // Positions are read only for records that may be among the first.
+            let found = matches.found(chunk.rows[row]);
+            if matches.is_damaged() {
+                break;
+            }
+            let cells = columns.iter().map(|column| column.cell(row));
+            if let Some((last, last_found)) = &self.last {
+                let pairs = self.keys.iter().zip(cells.clone().zip(last));
+                let mut orders = pairs.map(|(key, (cell, last))| by_key(key, cell, &last.borrowed()));
+                if orders.find(|order| order.is_ne()).map_or(found.position < last_found.position, Ordering::is_gt) {
+                    continue;
+                }
+            }
+            let cells: Vec<Cell> = cells.map(|cell| cell.to_cell()).collect();
+            held.take(bytes_of::<FoundRecord>(&cells))?;
+            self.found.push((cells, found));
+            if self.found.len() >= self.found_max() {
+                self.settle(guard, held)?;
+            }
         }
-        let ranked = (cells, found());
-        if self.last.as_ref().is_some_and(|last| compare(&self.keys, &ranked, last).is_gt()) {
-            return Ok(false);
-        }
-        held.take(bytes_of::<FoundRecord>(&ranked.0))?;
-        self.found.push(ranked);
-        Ok(true)
-    }
-
-    /// Takes back the record that was noted last.
-    pub(crate) fn take_back(&mut self) {
-        self.found.pop();
+        Ok(())
     }
 
     /// Discards the overtaken candidates of all workers when there are many, and then hands its own over.
@@ -161,6 +150,22 @@ impl First {
         self.take_pooled(held);
         self.settle(guard, held)?;
         Ok(self.found.into_iter().map(|(_, found)| found).collect())
+    }
+}
+
+/// For each value of a column, whether it sorts before `bound` or with it.
+fn not_after(key: &SortKey, column: &Column<'_>, bound: &CellRef<'_>) -> Vec<bool> {
+    let after = if key.is_descending { Ordering::Less } else { Ordering::Greater };
+    let (cells, by_rank) = (column.cells(), |cell| by_key(key, cell, bound).is_le());
+    // Columns of these types have an entry for each row, so each type gets its own loop.
+    match *bound {
+        CellRef::Time(bound) => cells
+            .map(|cell| if let CellRef::Time(own) = cell { own.cmp(&bound) != after } else { by_rank(cell) })
+            .collect(),
+        CellRef::Duration(bound) => cells
+            .map(|cell| if let CellRef::Duration(own) = cell { own.cmp(&bound) != after } else { by_rank(cell) })
+            .collect(),
+        _ => cells.map(by_rank).collect(),
     }
 }
 

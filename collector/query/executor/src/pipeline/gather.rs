@@ -5,9 +5,10 @@
 //!
 //! Start at [`gather`].
 
+use super::chunk::{Chunk, ChunkReader};
 use super::first::{CandidatePool, First};
 use super::groups::Groups;
-use super::sort::Sorter;
+use super::sort::{Sorter, Wanted};
 use super::step::{Reads, RowStep, run_all};
 use super::tally::Tables;
 use super::view::{Row, View};
@@ -16,8 +17,8 @@ use crate::found_rows::FoundRows;
 use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
-use filter::{QueryError, QueryGuard, RowBitmap, Stop};
-use model::{Pipe, RecordPosition, TimeRange};
+use filter::{QueryError, QueryGuard, Stop};
+use model::{Field, Pipe, RecordPosition, TimeRange};
 use parking_lot::Mutex;
 use record_store::RecordColumns;
 use std::collections::HashMap;
@@ -44,7 +45,7 @@ pub(super) fn gather(
 ) -> Result<(Vec<Target>, Progress), QueryError> {
     let template = TargetTemplate {
         pipes: &plan.rest,
-        rows_max: request.rows_max.saturating_add(1),
+        rows_max: plan.rows_max,
         rate_range: rate_range(scan.range(), request.now),
         tables: Tables::default(),
         candidates: Arc::default(),
@@ -118,7 +119,7 @@ impl TargetTemplate<'_> {
             return Ok(Target::Groups(groups.counting_in(&self.tables)));
         }
         Ok(match pipe {
-            Pipe::Sort(keys) => match self.wanted(behind) {
+            Pipe::Sort(keys) => match Wanted::by(self.pipes, self.rows_max).count {
                 Some(wanted) => Target::First(First::new(keys, wanted, self.candidates.clone())),
                 None => Target::Sort(Sorter::new(keys)),
             },
@@ -135,20 +136,14 @@ impl TargetTemplate<'_> {
             | Pipe::Fields(_) => newest(self.rows_max),
         })
     }
-
-    /// How many of the first rows the pipes after a sort ask for; `None` for all.
-    fn wanted(&self, behind: &[Pipe]) -> Option<usize> {
-        match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
-            None => Some(self.rows_max),
-            Some(Pipe::Limit(count)) => usize::try_from(*count).ok(),
-            Some(_) => None,
-        }
-    }
 }
 
 /// Passes matches through the steps into a target.
 struct Feed {
     steps: Vec<RowStep>,
+    /// The fields of a target that takes chunks.
+    fields: Vec<Field>,
+    /// The columns that a target of single rows needs, with those of the steps.
     reads: Reads,
     target: Target,
     /// How many records passed the steps.
@@ -157,65 +152,21 @@ struct Feed {
 
 impl Feed {
     fn new(steps: Vec<RowStep>, target: Target) -> Feed {
-        let mut reads = Reads::default();
-        steps.iter().for_each(|step| step.reads(&mut reads));
-        match &target {
-            Target::Groups(groups) => {
-                reads.add(groups.fields());
-                if let Groups::Patterns(_) = groups {
-                    reads.add_position();
-                }
-            }
-            Target::Sort(sorter) => {
-                reads.add(sorter.fields());
-                reads.add_position();
-            }
-            Target::First(first) => reads.add(first.fields()),
-            Target::Newest(_) => reads.add_position(),
-        }
-        Feed { steps, reads, target, matched: 0 }
-    }
-
-    /// Adds some of the matches one by one.
-    fn add_each(
-        &mut self,
-        matches: &Matches<'_>,
-        mask: RowBitmap,
-        held: &mut Held<'_>,
-        guard: &QueryGuard,
-    ) -> Result<(), Stop> {
-        let (columns, start) = (matches.columns(), matches.slice.rows().start);
-        for row in mask.rows_backwards().map(|row| start + row) {
-            let mut view = View::stored(columns, row);
-            if !run_all(&self.steps, &mut view, guard)? {
-                continue;
-            }
-            match &mut self.target {
-                Target::Groups(groups) => groups.add(&view, guard, held)?,
-                Target::First(first) => {
-                    // Positions are read only for records that may be among the first.
-                    if first.offer(&view, || matches.found(row), guard, held)? && matches.is_damaged() {
-                        first.take_back();
-                        break;
-                    }
-                }
-                Target::Newest(newest) => {
-                    if !newest.offer(matches.found(row), guard)? && columns.batch().is_sorted() {
-                        self.matched += 1;
-                        break;
-                    }
-                }
-                Target::Sort(sorter) => {
-                    sorter.add(view, guard, held)?;
-                    if matches.is_damaged() {
-                        sorter.take_back();
-                        break;
-                    }
-                }
-            }
-            self.matched += 1;
-        }
-        Ok(())
+        let reads_with = |fields| {
+            let mut reads = Reads::default();
+            steps.iter().for_each(|step| step.reads(&mut reads));
+            reads.add(fields);
+            reads.add_position();
+            reads
+        };
+        let (fields, reads) = match &target {
+            Target::Groups(Groups::Patterns(patterns)) => (Vec::new(), reads_with(patterns.fields())),
+            Target::Sort(sorter) => (Vec::new(), reads_with(sorter.fields())),
+            Target::Newest(_) => (Vec::new(), reads_with(Vec::new())),
+            Target::Groups(groups) => (groups.fields(), Reads::default()),
+            Target::First(first) => (first.fields(), Reads::default()),
+        };
+        Feed { steps, fields, reads, target, matched: 0 }
     }
 }
 
@@ -229,38 +180,65 @@ impl ParallelAccumulator for Feed {
 
 impl Accumulator for Feed {
     fn touch(&self, columns: RecordColumns<'_>) {
-        if let (Target::Groups(Groups::Top(top)), []) = (&self.target, &self.steps[..]) {
-            top.touch_stored(columns);
-        } else {
-            self.reads.touch(columns);
-        }
+        self.reads.touch(columns);
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, start) = (matches.columns(), matches.slice.rows().start);
-        // Without steps, some targets work on whole columns and leave few or no records to add one by one.
-        let mut left = matches.mask;
-        match &mut self.target {
-            Target::Groups(groups) if self.steps.is_empty() => {
-                if groups.add_stored(columns, start, left, guard, held)? {
-                    left = RowBitmap::EMPTY;
-                } else {
-                    self.reads.touch(columns);
+        let Feed { steps, fields, target, matched, .. } = self;
+        let columns = matches.columns();
+        // `add` returns whether to continue with the slice.
+        let mut each_row = |add: &mut dyn FnMut(View<'_>, usize) -> Result<bool, Stop>| {
+            for row in matches.rows_backwards() {
+                let mut view = View::stored(columns, row);
+                if run_all(steps, &mut view, guard)? {
+                    let wants_more = add(view, row)?;
+                    *matched += u64::from(!matches.is_damaged());
+                    if !wants_more {
+                        break;
+                    }
                 }
+            }
+            Ok(())
+        };
+        match target {
+            Target::Groups(Groups::Patterns(patterns)) => {
+                each_row(&mut |view, _| patterns.add(&view, guard, held).map(|()| true))
+            }
+            Target::Newest(newest) => {
+                each_row(&mut |_, row| Ok(newest.offer(matches.found(row), guard)? || !columns.batch().is_sorted()))
+            }
+            Target::Sort(sorter) => each_row(&mut |view, _| {
+                sorter.add(view, guard, held)?;
+                if matches.is_damaged() {
+                    sorter.take_back();
+                }
+                Ok(!matches.is_damaged())
+            }),
+            Target::Groups(groups) => {
+                let times = columns.batch().time_range();
+                // The times of a batch within one bucket need not be read.
+                let is_one_bucket =
+                    steps.is_empty() && matches!(groups, Groups::Stats(stats) if stats.is_one_bucket(times));
+                let fields = &fields[..fields.len() - usize::from(is_one_bucket)];
+                let mut add = |chunk: Chunk<'_>| {
+                    groups.add(&if is_one_bucket { chunk.at(times.start) } else { chunk }, matched, guard, held)
+                };
+                if steps.is_empty() && fields.is_empty() {
+                    // Nothing tells the records apart, so one row stands for all.
+                    let mut chunk = Chunk::new(vec![0]);
+                    chunk.weights[0] = matches.count() as u64;
+                    return add(chunk);
+                }
+                ChunkReader { steps, fields }.read(columns, matches.list_backwards(), guard, &mut add)
             }
             Target::First(first) => {
                 first.exchange(guard, held)?;
-                if self.steps.is_empty() {
-                    left = first.sift(columns, start, left);
-                }
+                ChunkReader { steps, fields }.read(columns, matches.list_backwards(), guard, &mut |chunk| {
+                    *matched += chunk.rows.len() as u64;
+                    first.add(&chunk, matches, guard, held)
+                })
             }
-            Target::Groups(_) | Target::Sort(_) | Target::Newest(_) => {}
         }
-        if matches.is_damaged() {
-            return Ok(());
-        }
-        self.matched += (matches.count() - left.count()) as u64;
-        self.add_each(matches, left, held, guard)
     }
 
     fn floor(&self) -> Option<RecordPosition> {

@@ -1,19 +1,19 @@
-//! The pipes that make one row of many, behind one type. They take single rows, whole columns, or rollups.
+//! The pipes that make one row of many, behind one type. They take stored records, rollups, or the rows of an earlier pipe.
 
-use super::cell::Cell;
+use super::chunk::{Chunk, ChunkReader, RowBuffer};
 use super::patterns::Patterns;
+use super::sort::Wanted;
 use super::stats::Stats;
 use super::step::all_fields_of_filter;
 use super::tally::Tables;
 use super::top::Top;
-use super::view::View;
+use super::view::Row;
 use crate::limits::PIPES_GRACE;
 use crate::rollups::{self, CountedGroups, MatchingRows};
 use crate::scan::{Held, Progress, Scan};
-use filter::{QueryGuard, RowBitmap, Stop};
+use filter::limits::SLICE_RECORDS;
+use filter::{QueryGuard, Stop};
 use model::{Field, Filter, TimeRange, TimeStep};
-use record_store::RecordColumns;
-use std::sync::Arc;
 use std::time::Duration;
 
 /// A pipe that makes one row of many.
@@ -77,23 +77,30 @@ impl Groups {
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
-        let has_buckets = matches!(self, Groups::Stats(stats) if stats.steps().next().is_some());
+        let (fields, steps) = self.counted_by().expect("only then are rollups taken");
+        let reader = ChunkReader { steps: &[], fields: &fields };
         let mut totals = vec![0; part.columns().batch().len()];
-        let time = Arc::new(Field::Time);
-        for slot in part.slots() {
-            progress.scanned += slot.records();
-            for (row, count) in slot.matches(rows) {
-                progress.matched += count;
-                if has_buckets {
-                    let mut view = View::stored(part.columns(), row);
-                    view.make(time.clone(), Cell::Time(slot.times.start));
-                    self.add_alike(&view, count, guard, held)?;
-                } else {
+        let slots: Vec<_> = part.slots().collect();
+        let is_one_bucket = |one, other| steps.iter().all(|step| step.start_of(one) == step.start_of(other));
+        for slots in slots.chunk_by(|one, next| is_one_bucket(one.times.start, next.times.start)) {
+            let mut found = Vec::new();
+            for slot in slots {
+                progress.scanned += slot.records();
+                for (row, count) in slot.matches(rows) {
+                    if totals[row] == 0 && count > 0 {
+                        found.push(row);
+                    }
                     totals[row] += count;
                 }
             }
+            for found in found.chunks(SLICE_RECORDS) {
+                reader.read(part.columns(), found.to_vec(), guard, &mut |mut chunk| {
+                    chunk.weights = chunk.rows.iter().map(|row| std::mem::take(&mut totals[*row])).collect();
+                    self.add(&chunk.at(slots[0].times.start), &mut progress.matched, guard, held)
+                })?;
+            }
         }
-        self.add_counted(part.columns(), &totals, guard, held)
+        Ok(())
     }
 
     /// What a rollup must provide: the fields that are read, and the time buckets; `None` if each record is needed.
@@ -105,52 +112,34 @@ impl Groups {
         }
     }
 
-    /// Adds a row that stands for many records; only if rollups may be used.
-    fn add_alike(&mut self, view: &View<'_>, rows: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self {
-            Groups::Stats(stats) => stats.add(view, rows, guard, held),
-            Groups::Top(top) => top.add(view, rows, guard, held),
-            Groups::Patterns(_) => unreachable!("patterns need each record"),
-        }
-    }
-
-    /// Adds the rows of a rollup, each with its number of records; only if rollups may be used.
-    fn add_counted(
+    /// Adds a chunk, and counts the records that were added. Patterns take no chunks.
+    pub(super) fn add(
         &mut self,
-        columns: RecordColumns<'_>,
-        counts: &[u64],
+        chunk: &Chunk<'_>,
+        added: &mut u64,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
         match self {
-            Groups::Stats(stats) => stats.add_counted(columns, counts, guard, held),
-            Groups::Top(top) => top.add_counted(columns, counts, guard, held),
+            Groups::Stats(stats) => stats.add(chunk, added, guard, held),
+            Groups::Top(top) => top.add(chunk, guard, held).map(|()| *added += chunk.weights.iter().sum::<u64>()),
             Groups::Patterns(_) => unreachable!("patterns need each record"),
         }
     }
 
-    pub(crate) fn add(&mut self, view: &View<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        match self {
-            Groups::Stats(stats) => stats.add(view, 1, guard, held),
-            Groups::Top(top) => top.add(view, 1, guard, held),
-            Groups::Patterns(patterns) => patterns.add(view, guard, held),
+    /// Adds the rows of an earlier pipe, and releases their memory.
+    pub(crate) fn add_rows(&mut self, rows: Vec<Row>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+        let fields = self.fields();
+        let mut buffer = RowBuffer::new(&fields);
+        for (number, mut row) in rows.into_iter().enumerate() {
+            if let Groups::Patterns(patterns) = self {
+                patterns.add(&row.view(), guard, held)?;
+            } else {
+                buffer.push(number, &row.view(), guard, &mut |chunk| self.add(&chunk, &mut 0, guard, held))?;
+            }
+            held.give_back(row.bytes);
         }
-    }
-
-    /// Counts records that no pipe has changed, all at a time. False when they must be added one by one.
-    pub(crate) fn add_stored(
-        &mut self,
-        columns: RecordColumns<'_>,
-        first: usize,
-        records: RowBitmap,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<bool, Stop> {
-        match self {
-            Groups::Top(top) => top.add_stored(columns, first, records, guard, held),
-            Groups::Stats(stats) => stats.add_stored(columns, first, records, guard, held),
-            Groups::Patterns(_) => Ok(false),
-        }
+        buffer.flush(&mut |chunk| self.add(&chunk, &mut 0, guard, held))
     }
 
     /// Counts the pending values; a failure loses some of them. A worker must call this before another one absorbs it.
@@ -173,9 +162,14 @@ impl Groups {
         }
     }
 
-    pub(crate) fn finish(self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+    pub(super) fn finish(
+        self,
+        wanted: Wanted<'_>,
+        guard: &QueryGuard,
+        held: &mut Held<'_>,
+    ) -> Result<super::Made, Stop> {
         match self {
-            Groups::Stats(stats) => stats.finish(guard, held),
+            Groups::Stats(stats) => stats.finish(wanted, guard, held),
             Groups::Top(top) => top.finish(guard, held),
             Groups::Patterns(patterns) => patterns.finish(held),
         }

@@ -59,8 +59,8 @@ pub fn sliding(
     if let Some(cut_short) = scan.cut_short(progress.stop)? {
         return Ok(Some(cut_short));
     }
-    let Some((Target::Groups(Groups::Stats(stats)), _held)) = merged else { return Ok(Some(CutShort::Memory)) };
-    let buckets = match Buckets::of(*stats, guard) {
+    let Some((Target::Groups(Groups::Stats(stats)), mut held)) = merged else { return Ok(Some(CutShort::Memory)) };
+    let buckets = match Buckets::of(*stats, guard, &mut held) {
         Ok(buckets) => buckets,
         Err(stop) => return stop.cut_short().map(Some),
     };

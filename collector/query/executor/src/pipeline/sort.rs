@@ -3,12 +3,12 @@
 //! Bools, then numbers (including numeric strings), times, strings by code point; levels by their severity. Missing
 //! values come last in either direction. Equal rows keep their order; records come newest first.
 
-use super::cell::{Cell, report_comparison};
+use super::cell::{Cell, CellRef, report_comparison};
 use super::view::{Row, View};
 use crate::scan::Held;
 use basics::try_sort_by;
 use filter::{QueryGuard, Stop};
-use model::{Field, Level, SortKey, Value};
+use model::{Field, Level, Pipe, SortKey};
 use std::cmp::{Ordering, Reverse};
 
 /// All records that match, being sorted. Where only some are wanted, see [`super::first`].
@@ -16,6 +16,30 @@ use std::cmp::{Ordering, Reverse};
 pub(crate) struct Sorter {
     keys: Vec<SortKey>,
     rows: Vec<(Vec<Cell>, Row)>,
+}
+
+/// The rows that later pipes need: the first ones in some order.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Wanted<'a> {
+    /// Empty for the order that the rows have.
+    pub(super) order: &'a [SortKey],
+    /// `None` for all rows.
+    pub(super) count: Option<usize>,
+}
+
+impl Wanted<'_> {
+    /// What these pipes need of their input, if at most `rows_max` rows of their output are used.
+    pub(super) fn by(pipes: &[Pipe], rows_max: usize) -> Wanted<'_> {
+        let (order, behind) = match pipes {
+            [Pipe::Sort(keys), behind @ ..] => (&keys[..], behind),
+            _ => (&[][..], pipes),
+        };
+        match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
+            None => Wanted { order, count: Some(rows_max) },
+            Some(Pipe::Limit(count)) => Wanted { order, count: usize::try_from(*count).ok() },
+            Some(_) => Wanted::default(),
+        }
+    }
 }
 
 impl Sorter {
@@ -30,7 +54,7 @@ impl Sorter {
     pub(crate) fn add(&mut self, view: View<'_>, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         let mut cells = Vec::with_capacity(self.keys.len());
         for key in &self.keys {
-            cells.push(ranked(&key.field, view.value(&key.field, guard)?));
+            cells.push(view.value(&key.field, guard)?);
         }
         held.take(bytes_of::<Row>(&cells))?;
         self.rows.push((cells, view.keep(held)?));
@@ -70,7 +94,7 @@ pub(crate) fn sort(
         let view = row.view();
         let mut cells = Vec::with_capacity(keys.len());
         for key in keys {
-            cells.push(ranked(&key.field, view.value(&key.field, guard)?));
+            cells.push(view.value(&key.field, guard)?);
         }
         let made = view.made;
         row.made = made;
@@ -84,11 +108,17 @@ pub(crate) fn sort(
 }
 
 pub(crate) fn by_keys(keys: &[SortKey], left: &[Cell], right: &[Cell]) -> Ordering {
-    let each = keys.iter().zip(left.iter().zip(right)).map(|(key, (left, right))| by_key(key, left, right));
+    let each = keys
+        .iter()
+        .zip(left.iter().zip(right))
+        .map(|(key, (left, right))| by_key(key, &left.borrowed(), &right.borrowed()));
     each.into_iter().find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
 }
 
-pub(crate) fn by_key(key: &SortKey, left: &Cell, right: &Cell) -> Ordering {
+#[inline(always)]
+pub(super) fn by_key(key: &SortKey, left: &CellRef<'_>, right: &CellRef<'_>) -> Ordering {
+    let (left, right) =
+        if matches!(key.field, Field::Level) { (&severity(*left), &severity(*right)) } else { (left, right) };
     match (left.is_nothing(), right.is_nothing()) {
         (true, true) => Ordering::Equal,
         (false, false) if key.is_descending => right.compare(left),
@@ -98,14 +128,9 @@ pub(crate) fn by_key(key: &SortKey, left: &Cell, right: &Cell) -> Ordering {
 }
 
 /// A level sorts by its severity.
-pub(crate) fn ranked(field: &Field, cell: Cell) -> Cell {
-    match (field, &cell) {
-        (Field::Level, Cell::Value(Value::Str(name))) => match Level::parse(name) {
-            Some(level) => Cell::Value(Value::Int(i64::from(level.lowest().0))),
-            None => cell,
-        },
-        _ => cell,
-    }
+fn severity(level: CellRef<'_>) -> CellRef<'_> {
+    let CellRef::Str(name) = level else { return level };
+    Level::parse(name).map_or(level, |level| CellRef::Int(level.lowest().0.into()))
 }
 
 /// The memory of a row's cells, plus that of a `T`.

@@ -3,26 +3,30 @@
 //! Rows that lack a group's field are a group of their own. Groups are ordered by their values, first name first.
 //! Without `by` there is one group, even without rows.
 //!
-//! Figures that need more explanation have their own file: [`exact_sum`].
+//! Each row of a chunk gets the number of its group, and then each [`aggregate`] runs over its column.
+//!
+//! Start at [`Stats::add`].
 
+mod aggregate;
 mod exact_sum;
 mod figure;
 mod measured;
 
-use super::alike::{Alike, place_in};
-use super::cell::{Cell, report_comparison};
-use super::view::View;
-use crate::limits::ENTRY_BYTES;
+use super::best::Best;
+use super::cell::{Cell, CellRef, report_comparison};
+use super::chunk::Chunk;
+use super::column::{Classes, Column};
+use super::keys::{EMPTY_KEY, KeyMap, decode, in_batches, prefetch};
+use super::sort::{Wanted, by_key};
+use super::view::{Made, Row, WORK_PER_VALUE, provides};
 use crate::scan::Held;
+use aggregate::Aggregate;
 use basics::Timestamp;
-use engine::KeyPlace;
-use filter::limits::SLICE_RECORDS;
-use filter::{QueryError, QueryGuard, RowBitmap, Stop};
-use measured::Measured;
-use model::{Field, GroupColumn, StatColumn, StatFunction, StatGroup, TimeRange, TimeStep};
-use record_store::RecordColumns;
+use filter::{QueryError, QueryGuard, Stop};
+use model::{Field, GroupColumn, SortKey, StatColumn, StatFunction, StatGroup, TimeRange, TimeStep};
+use std::borrow::Cow;
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -34,16 +38,13 @@ pub(crate) struct Stats {
     columns: Vec<Arc<Field>>,
     /// The queried range, for rates; `None` when it has no beginning or no end.
     range: Option<TimeRange>,
-    places: HashMap<Box<str>, usize>,
-    found: Vec<Group>,
-    key: String,
-    alike: Alike,
-}
-
-#[derive(Debug)]
-struct Group {
-    cells: Vec<Cell>,
-    figures: Vec<Measured>,
+    /// Numbers the groups.
+    keys: KeyMap<usize>,
+    /// One for each function.
+    aggregates: Vec<Aggregate>,
+    /// The memory of a group without its values. It includes a row of the result, which is built before anything is
+    /// released.
+    group_bytes: usize,
 }
 
 impl Stats {
@@ -56,25 +57,22 @@ impl Stats {
         let figures = columns.iter().map(StatColumn::column);
         let fields: Vec<Arc<Field>> = names.chain(figures).map(Arc::new).collect();
         super::check_columns(fields.iter().map(|field| &**field))?;
+        let aggregates: Vec<Aggregate> = columns.iter().map(|column| Aggregate::new(&column.function)).collect();
+        let row_bytes = size_of::<Row>() + fields.len() * size_of::<Made>();
         Ok(Stats {
             groups: groups.iter().map(|group| group.by.clone()).collect(),
             functions: columns.iter().map(|column| column.function.clone()).collect(),
             columns: fields,
             range,
-            places: HashMap::new(),
-            found: Vec::new(),
-            key: String::new(),
-            alike: Alike::default(),
+            keys: KeyMap::default(),
+            group_bytes: 2 * (row_bytes + aggregates.iter().map(Aggregate::group_bytes).sum::<usize>()),
+            aggregates,
         })
     }
 
-    /// The fields that are read.
+    /// The fields that are read. The time for buckets is the last one.
     pub(crate) fn fields(&self) -> Vec<Field> {
-        let groups = self.groups.iter().map(|group| match group {
-            StatGroup::Field(field) => field.clone(),
-            StatGroup::TimeBucket(_) => Field::Time,
-        });
-        groups.chain(self.functions.iter().filter_map(|function| field_of(function).cloned())).collect()
+        self.fields_beside_steps().into_iter().chain(self.steps().next().map(|_| Field::Time)).collect()
     }
 
     pub(crate) fn columns(&self) -> &[Arc<Field>] {
@@ -83,14 +81,7 @@ impl Stats {
 
     /// True when rows that are alike may be added at once: each figure only counts them.
     pub(crate) fn counts_rows(&self) -> bool {
-        self.functions.iter().all(|function| match function {
-            StatFunction::Count(_) | StatFunction::CountDistinct(_) | StatFunction::Rate => true,
-            StatFunction::Sum(_)
-            | StatFunction::Average(_)
-            | StatFunction::Min(_)
-            | StatFunction::Max(_)
-            | StatFunction::Quantile { .. } => false,
-        })
+        !self.aggregates.iter().any(|aggregate| matches!(aggregate, Aggregate::Numeric { .. }))
     }
 
     /// The buckets of time among the groups.
@@ -101,179 +92,119 @@ impl Stats {
         })
     }
 
+    /// True when there are buckets of time, and these times fall into one.
+    pub(crate) fn is_one_bucket(&self, times: TimeRange) -> bool {
+        let last = Timestamp(times.end.0.saturating_sub(1));
+        self.steps().next().is_some() && self.steps().all(|step| step.start_of(times.start) == step.start_of(last))
+    }
+
     /// The fields that are read besides times for buckets.
     pub(crate) fn fields_beside_steps(&self) -> Vec<Field> {
         let groups = self.groups.iter().filter_map(|group| match group {
             StatGroup::Field(field) => Some(field.clone()),
             StatGroup::TimeBucket(_) => None,
         });
-        groups.chain(self.functions.iter().filter_map(|function| field_of(function).cloned())).collect()
+        let mut fields: Vec<Field> = groups.collect();
+        for field in self.functions.iter().filter_map(field_of) {
+            if !fields.contains(field) {
+                fields.push(field.clone());
+            }
+        }
+        fields
     }
 
-    /// Counts many records that no pipe has changed. False, and nothing counted, when they must be added one by one.
-    pub(crate) fn add_stored(
+    /// Adds rows, and counts their records in `added`.
+    ///
+    /// If a new group does not fit the memory, only the rows before it are added. If the values of a figure do not fit,
+    /// that figure lacks the last rows.
+    pub(super) fn add(
         &mut self,
-        columns: RecordColumns<'_>,
-        first: usize,
-        records: RowBitmap,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<bool, Stop> {
-        if !self.counts_rows() || self.steps().next().is_some() {
-            return Ok(false);
-        }
-        if records.is_empty() {
-            return Ok(true);
-        }
-        let fields = self.fields_beside_steps();
-        if fields.is_empty() {
-            self.add(&View::stored(columns, first), records.count() as u64, guard, held)?;
-            return Ok(true);
-        }
-        let mut alike = std::mem::take(&mut self.alike);
-        guard.spend(records.count() * fields.len())?;
-        let place = |key: &str| place_in(columns.batch(), key);
-        let Some(grouped) = alike.grouped(columns, first, records, &fields, &place, |_| 1) else { return Ok(false) };
-        for (row, count) in grouped {
-            self.add(&View::stored(columns, first + row), count, guard, held)?;
-        }
-        self.alike = alike;
-        Ok(true)
-    }
-
-    /// Adds the rows of a rollup, each with its number of records. Only if [`Stats::counts_rows`].
-    pub(crate) fn add_counted(
-        &mut self,
-        columns: RecordColumns<'_>,
-        counts: &[u64],
+        chunk: &Chunk<'_>,
+        added: &mut u64,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
-        let fields = self.fields_beside_steps();
-        let place = |key: &str| match columns.batch().attribute_columns(key).next() {
-            Some(_) => KeyPlace::Column(0),
-            None => KeyPlace::Streams,
-        };
-        let mut alike = std::mem::take(&mut self.alike);
-        for (first, counts) in (0..).step_by(SLICE_RECORDS).zip(counts.chunks(SLICE_RECORDS)) {
-            let records = RowBitmap::first(counts.len()).retain(|row| counts[row] > 0);
-            if records.is_empty() {
-                continue;
-            }
-            match alike.grouped(columns, first, records, &fields, &place, |row| counts[row]) {
-                Some(grouped) => {
-                    for (row, count) in grouped {
-                        self.add(&View::stored(columns, first + row), count, guard, held)?;
-                    }
-                }
-                None => {
-                    for row in records.rows() {
-                        self.add(&View::stored(columns, first + row), counts[row], guard, held)?;
-                    }
-                }
-            }
+        let columns = self.groups.iter().map(|group| match group {
+            StatGroup::Field(field) => Cow::Borrowed(chunk.column(field)),
+            StatGroup::TimeBucket(step) => Cow::Owned(buckets_of(chunk.column(&Field::Time), *step)),
+        });
+        let columns: Vec<_> = columns.collect();
+        let mut classes = Classes { numbers: vec![0; chunk.rows.len()], firsts: vec![(0, 0)] };
+        for column in columns.iter().filter(|column| column.values.len() > 1) {
+            let pairs = classes.numbers.iter().zip(&column.indexes);
+            classes = Classes::of(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
         }
-        self.alike = alike;
-        Ok(())
+        let mut by_class = Vec::with_capacity(classes.firsts.len());
+        let cells = |row| columns.iter().map(move |column| column.cell(row));
+        let mut result = in_batches(classes.firsts.iter().map(|(_, row)| *row), cells, |keys| {
+            prefetch(keys.iter().map(|(_, key)| (&self.keys, *key)));
+            keys.iter().try_for_each(|(_, key)| self.group_of(key, guard, held).map(|group| by_class.push(group)))
+        });
+        let mut groups = classes.numbers;
+        if let Some((_, first_refused)) = classes.firsts.get(by_class.len()) {
+            groups.truncate(*first_refused);
+        }
+        groups.iter_mut().for_each(|class| *class = by_class[*class]);
+        for (aggregate, function) in self.aggregates.iter_mut().zip(&self.functions) {
+            result = result.and(aggregate.add(chunk, field_of(function), &groups, held));
+        }
+        *added += chunk.weights[..groups.len()].iter().sum::<u64>();
+        result
     }
 
-    /// Adds a row with its number of records, which exceeds one only if [`Stats::counts_rows`].
-    pub(crate) fn add(
-        &mut self,
-        view: &View<'_>,
-        rows: u64,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        let mut cells = Vec::with_capacity(self.groups.len());
-        self.key.clear();
-        for group in &self.groups {
-            let cell = match group {
-                StatGroup::Field(field) => view.value(field, guard)?,
-                StatGroup::TimeBucket(step) => match view.value(&Field::Time, guard)? {
-                    Cell::Time(time) => Cell::Time(step.start_of(time)),
-                    Cell::Missing | Cell::Duration(_) | Cell::Value(_) => Cell::Missing,
-                },
-            };
-            cell.write_key(&mut self.key);
-            cells.push(cell);
+    /// Returns the number of a group, and creates the group if it is new.
+    #[inline(always)]
+    fn group_of(&mut self, key: &[u8], guard: &QueryGuard, held: &mut Held<'_>) -> Result<usize, Stop> {
+        guard.spend(key.len())?;
+        if let Some(group) = self.keys.get_mut(key) {
+            return Ok(*group);
         }
-        guard.spend(self.key.len())?;
-        let place = match self.places.get(&*self.key) {
-            Some(place) => *place,
-            None => self.begin(cells, held)?,
-        };
-        for (figure, function) in self.found[place].figures.iter_mut().zip(&self.functions) {
-            match field_of(function) {
-                None => figure.count(rows),
-                Some(field) => figure.add(&view.value(field, guard)?, rows, function, held)?,
-            }
-        }
-        Ok(())
-    }
-
-    fn begin(&mut self, cells: Vec<Cell>, held: &mut Held<'_>) -> Result<usize, Stop> {
-        let columns = cells.len() + self.functions.len();
-        // The cells are held twice: as such, and as a row of the result, which is built before anything is released.
-        let cell_bytes: u64 = cells.iter().map(Cell::bytes).sum();
-        let row_bytes = (columns * size_of::<super::view::Made>()) as u64 + size_of::<super::view::Row>() as u64;
-        let figures = (self.functions.len() * size_of::<Measured>()) as u64;
-        let bytes = ENTRY_BYTES + self.key.len() as u64 + cell_bytes * 2 + row_bytes * 2 + figures;
-        held.take(bytes + 2 * size_of::<Group>() as u64)?;
-        let place = self.found.len();
-        let figures = self.functions.iter().map(Measured::new).collect();
-        self.found.push(Group { cells, figures });
-        self.places.insert(self.key.as_str().into(), place);
-        Ok(place)
+        let group = self.keys.len();
+        held.take((self.group_bytes + key.len()) as u64)?;
+        self.keys.insert_new(key, group, held)?;
+        self.aggregates.iter_mut().for_each(|aggregate| aggregate.resize(group + 1));
+        Ok(group)
     }
 
     /// Adds what another worker counted.
     pub(crate) fn absorb(&mut self, other: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        let mut theirs: Vec<Option<Group>> = other.found.into_iter().map(Some).collect();
-        for (key, place) in other.places {
-            let Some(group) = theirs.get_mut(place).and_then(Option::take) else { continue };
-            guard.spend(key.len())?;
-            let place = match self.places.get(&*key) {
-                Some(place) => *place,
-                None => {
-                    self.key.clear();
-                    self.key.push_str(&key);
-                    self.begin(group.cells, held)?
-                }
-            };
-            for (own, figure) in self.found[place].figures.iter_mut().zip(group.figures) {
-                own.absorb(figure, held)?;
+        for (key, &from) in other.keys.iter() {
+            let group = self.group_of(key, guard, held)?;
+            for (own, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
+                own.absorb(group, (other, from), held)?;
             }
         }
         Ok(())
     }
 
-    /// Orders the groups. No more can be added afterwards.
-    fn sort(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
-        self.places = HashMap::new();
-        basics::try_sort_unstable_by(&mut self.found, |left, right| {
-            report_comparison(&left.cells, &right.cells, guard).map(|()| order_of(&left.cells, &right.cells))
-        })
-    }
-
-    /// The columns, and a row for each group.
-    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
-        if self.groups.is_empty() && self.found.is_empty() {
-            self.key.clear();
-            self.begin(Vec::new(), held)?;
+    /// The columns, and a row for each group. Rows that are not wanted may be left out.
+    pub(super) fn finish(
+        mut self,
+        wanted: Wanted<'_>,
+        guard: &QueryGuard,
+        held: &mut Held<'_>,
+    ) -> Result<super::Made, Stop> {
+        if self.groups.is_empty() {
+            self.group_of(EMPTY_KEY, guard, held)?;
         }
-        self.sort(guard)?;
-        let step = self.steps().next();
-        let rows = self.found.into_iter().map(|group| {
-            let bucket = group.cells.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
+        let column_of = |key: &SortKey| self.columns.iter().position(|column| provides(column, &key.field));
+        let sorted: Vec<_> = wanted.order.iter().filter_map(|key| Some((key, column_of(key)?))).collect();
+        let mut best = Best::new(wanted.count.unwrap_or(usize::MAX), |left, right| {
+            let mut orders = sorted.iter().map(|(key, at)| by_key(key, &left[*at].borrowed(), &right[*at].borrowed()));
+            orders.find(|order| order.is_ne()).unwrap_or_else(|| order_of(left, right))
+        });
+        let (step, mut row) = (self.steps().next(), Vec::new());
+        for (key, &group) in self.keys.iter() {
+            decode_into(&mut row, key, held)?;
+            let bucket = row.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
                 (Cell::Time(start), StatGroup::TimeBucket(_)) => Some(*start),
                 _ => None,
             });
             let seconds = seconds_of(self.range, bucket.zip(step));
-            let figures = group.figures.into_iter().map(|figure| figure.finish(seconds));
-            group.cells.into_iter().chain(figures).collect()
-        });
-        Ok(super::Made { rows: rows.collect(), columns: self.columns })
+            row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds)));
+            best.offer(&mut row, guard)?;
+        }
+        Ok(super::Made { rows: best.into_sorted(guard)?, columns: self.columns })
     }
 }
 
@@ -282,19 +213,28 @@ impl Stats {
 pub(super) struct Buckets {
     columns: Vec<Arc<Field>>,
     functions: Vec<StatFunction>,
+    aggregates: Vec<Aggregate>,
     /// The cells of each group, in the order of a result.
     groups: Vec<Vec<Cell>>,
-    /// The start of a bucket, the number of a group, and its figures there; ordered by time.
-    counted: Vec<(Timestamp, usize, Vec<Measured>)>,
+    /// The start of a bucket, the number of a group, and where its figures are in the aggregates; ordered by time.
+    counted: Vec<(Timestamp, usize, usize)>,
 }
 
 impl Buckets {
     /// Takes apart stats whose last group is a bucket of time. That column is removed.
-    pub(super) fn of(mut stats: Stats, guard: &QueryGuard) -> Result<Buckets, Stop> {
-        stats.sort(guard)?;
+    pub(super) fn of(mut stats: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<Buckets, Stop> {
+        let mut found = Vec::with_capacity(stats.keys.len());
+        for (key, number) in stats.keys.iter() {
+            let mut cells = Vec::new();
+            decode_into(&mut cells, key, held)?;
+            found.push((cells, *number));
+        }
+        basics::try_sort_unstable_by(&mut found, |(left, _), (right, _)| {
+            report_comparison(left, right, guard).map(|()| order_of(left, right))
+        })?;
         stats.columns.remove(stats.groups.len() - 1);
-        let (mut groups, mut counted) = (Vec::<Vec<Cell>>::new(), Vec::with_capacity(stats.found.len()));
-        for Group { mut cells, figures } in stats.found {
+        let (mut groups, mut counted) = (Vec::<Vec<Cell>>::new(), Vec::with_capacity(found.len()));
+        for (mut cells, figures) in found {
             let Some(Cell::Time(start)) = cells.pop() else { continue };
             if groups.last().is_none_or(|last| order_of(last, &cells).is_ne()) {
                 groups.push(cells);
@@ -302,7 +242,13 @@ impl Buckets {
             counted.push((start, groups.len() - 1, figures));
         }
         counted.sort_by_key(|(start, ..)| *start);
-        Ok(Buckets { columns: stats.columns, functions: stats.functions, groups, counted })
+        Ok(Buckets {
+            columns: stats.columns,
+            functions: stats.functions,
+            aggregates: stats.aggregates,
+            groups,
+            counted,
+        })
     }
 
     /// The places of the buckets that start in a range.
@@ -313,25 +259,62 @@ impl Buckets {
 
     /// The table that the stats without their buckets would make of this range.
     pub(super) fn table(&self, range: TimeRange, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
-        let empty = || self.functions.iter().map(Measured::new).collect::<Vec<_>>();
-        let mut sums = BTreeMap::new();
-        for (_, group, figures) in &self.counted[self.within(range)] {
-            guard.spend(size_of_val(&**figures))?;
-            for (sum, figure) in sums.entry(*group).or_insert_with(empty).iter_mut().zip(figures) {
-                sum.absorb(figure.clone(), held)?;
-            }
+        let mut sums: Vec<Aggregate> = self.functions.iter().map(Aggregate::new).collect();
+        let mut numbers = BTreeMap::new();
+        if self.columns.len() == self.functions.len() {
+            numbers.insert(0, 0);
+            sums.iter_mut().for_each(|sum| sum.resize(1));
         }
-        if sums.is_empty() && self.columns.len() == self.functions.len() {
-            sums.insert(0, empty());
+        for (_, group, figures) in &self.counted[self.within(range)] {
+            let next = numbers.len();
+            let number = *numbers.entry(*group).or_insert(next);
+            for (sum, aggregate) in sums.iter_mut().zip(&self.aggregates) {
+                guard.spend(WORK_PER_VALUE + sum.group_bytes())?;
+                sum.resize(numbers.len());
+                sum.absorb(number, (aggregate, *figures), held)?;
+            }
         }
         let seconds = seconds_of(Some(range), None);
         // The memory of these rows was charged with their groups.
-        let rows = sums.into_iter().map(|(group, figures)| {
+        let rows = numbers.into_iter().map(|(group, number)| {
             let cells = self.groups.get(group).into_iter().flatten().cloned();
-            cells.chain(figures.into_iter().map(|figure| figure.finish(seconds))).collect()
+            cells.chain(sums.iter_mut().map(|sum| sum.finish(number, seconds))).collect()
         });
         Ok(super::Made { rows: rows.collect(), columns: self.columns.clone() })
     }
+}
+
+/// Replaces each time by the start of its bucket.
+fn buckets_of(times: &Column<'_>, step: TimeStep) -> Column<'static> {
+    let even_width = i64::try_from(step.width.as_nanos()).ok().filter(|width| *width > 0 && step.is_even());
+    let mut bucket = 0..0;
+    let starts = times.cells().map(|cell| {
+        let CellRef::Time(time) = *cell else { return None };
+        if !bucket.contains(&time) {
+            bucket = if let Some(width) = even_width {
+                let offset = time.rem_euclid(width);
+                time.saturating_sub(offset)..time.saturating_add(width - offset)
+            } else {
+                let start = step.start_of(Timestamp(time));
+                start.0..step.next(start).0
+            };
+        }
+        Some(bucket.start)
+    });
+    let starts: Vec<Option<i64>> = starts.collect();
+    let cell = |index: usize| Some(starts[index].map_or(CellRef::Missing, CellRef::Time));
+    if starts.iter().all(|start| *start == starts[0]) {
+        return Column::constant(cell(0), times.indexes.len());
+    }
+    // Ranges exclude their end, so no record has the last time.
+    Column::coded(&times.indexes, |index| starts[index].unwrap_or(i64::MAX).cast_unsigned(), cell)
+}
+
+/// Fills an empty row with the values of a group. The length of the key was charged for them; lists and maps take more.
+fn decode_into(row: &mut Vec<Cell>, key: &[u8], held: &mut Held<'_>) -> Result<(), Stop> {
+    row.extend(decode(key));
+    let structured = row.iter().filter(|cell| matches!(cell.borrowed(), CellRef::Other(_)));
+    held.take(structured.map(Cell::bytes).sum::<u64>().saturating_sub(key.len() as u64))
 }
 
 fn order_of(left: &[Cell], right: &[Cell]) -> Ordering {

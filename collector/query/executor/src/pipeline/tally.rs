@@ -15,9 +15,8 @@ mod table;
 mod waiting;
 
 use crate::scan::Held;
-use arrow_array::StringArray;
 use basics::Reservation;
-use filter::{QueryGuard, RowBitmap, Stop};
+use filter::{QueryGuard, Stop};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -59,8 +58,6 @@ struct Bins {
 /// A table that would grow beyond this is partitioned. It fits the L2 cache along with the other data being read.
 const TABLE_BYTES_MAX: usize = if cfg!(test) { 16 * 1_024 } else { 1 << 20 };
 const BINS: usize = 256;
-/// Texts that are counted between two checks of the guard.
-const TURN: usize = 128;
 /// What looking one text up costs.
 const WORK_PER_TEXT: usize = 16;
 
@@ -113,7 +110,7 @@ impl Tally {
     }
 
     /// Counts a text `count` times.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn add(&mut self, text: &str, count: u64, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
         // Nearly all texts are short and fit into their queue. This path stays small, so that a loop around it writes
         // little: queued texts go to memory outside the L1 cache, and the processor can only have a few writes
@@ -125,41 +122,6 @@ impl Tally {
             return Ok(());
         }
         self.add_otherwise(text, count, guard, held)
-    }
-
-    /// Counts the texts of some records.
-    pub(crate) fn add_rows(
-        &mut self,
-        texts: &StringArray,
-        first: usize,
-        records: RowBitmap,
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        let span = records.span();
-        if span.len() == records.count() {
-            return span.into_iter().try_for_each(|row| self.add(texts.value(first + row), 1, guard, held));
-        }
-        records.rows().try_for_each(|row| self.add(texts.value(first + row), 1, guard, held))
-    }
-
-    /// Counts the texts of an array, each as often as `counts` says.
-    pub(crate) fn add_all(
-        &mut self,
-        texts: &StringArray,
-        counts: &[u32],
-        guard: &QueryGuard,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        for (turn, counts) in counts.chunks(TURN).enumerate() {
-            guard.spend(counts.len() * WORK_PER_TEXT)?;
-            for (number, count) in (turn * TURN..).zip(counts) {
-                if *count > 0 {
-                    self.add(texts.value(number), u64::from(*count), guard, held)?;
-                }
-            }
-        }
-        Ok(())
     }
 
     #[inline(never)]

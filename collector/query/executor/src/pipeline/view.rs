@@ -7,7 +7,7 @@ use crate::limits::RESPONSE_COPIES;
 use crate::result;
 use crate::scan::Held;
 use basics::Timestamp;
-use engine::KeyPlace;
+use engine::{Batch, KeyPlace};
 use filter::{QueryGuard, RowValues, Stop, own_values_at, value_at_path};
 use model::{
     Amount, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
@@ -50,10 +50,10 @@ pub(crate) struct Row {
 }
 
 /// The cost of reading a value, in addition to its text.
-const WORK_PER_VALUE: usize = 16;
+pub(super) const WORK_PER_VALUE: usize = 16;
 
 /// The attribute that is a further value of the field `message`.
-const MESSAGE: &str = "message";
+pub(super) const MESSAGE: &str = "message";
 
 impl<'a> View<'a> {
     pub(crate) fn stored(columns: RecordColumns<'a>, row: usize) -> View<'a> {
@@ -122,10 +122,7 @@ impl<'a> View<'a> {
     }
 
     pub(crate) fn made_value(&self, field: &Field) -> Option<&Cell> {
-        // `parse` names what it finds like attributes, and often finds a `message`.
-        let is_message = |made: &Field| matches!(made, Field::Attribute(key) if **key == *MESSAGE);
-        let wants_message = *field == Field::Record(RecordField::Message);
-        self.made.iter().find(|(made, _)| **made == *field || wants_message && is_message(made)).map(|(_, cell)| cell)
+        self.made.iter().find(|(made, _)| provides(made, field)).map(|(_, cell)| cell)
     }
 
     /// Sets or replaces a computed field.
@@ -215,6 +212,13 @@ impl<'a> View<'a> {
             Base::Record(record) => record_values(record, field),
         })
     }
+}
+
+/// True when a computed field holds the value of `field`.
+pub(super) fn provides(made: &Field, field: &Field) -> bool {
+    // `parse` names what it finds like attributes, and often finds a `message`.
+    made == field
+        || matches!((made, field), (Field::Attribute(key), Field::Record(RecordField::Message)) if **key == *MESSAGE)
 }
 
 /// The memory of a computed field.
@@ -549,4 +553,24 @@ pub(crate) fn touch_anywhere(columns: RecordColumns<'_>) {
     columns.batch().string_attribute_columns().for_each(drop);
     columns.batch().number_attribute_columns().for_each(drop);
     columns.batch().rest();
+}
+
+/// Where a key is in a batch. A row group knows this; in memory, the few attributes without a column are searched.
+pub(crate) fn place_in(batch: &Batch, key: &str) -> KeyPlace {
+    if let Some(place) = batch.key_place(key) {
+        return place;
+    }
+    let rest = batch.rest();
+    let is_elsewhere = |entry: usize| {
+        let own = rest.key(entry);
+        own == key || path::halves(key).any(|(first, _)| first == own)
+    };
+    let has_it =
+        || batch.streams().iter().any(|stream| stream.attribute(key).is_some() || !stream.values_at(key).is_empty());
+    match batch.attribute_columns(key).count() {
+        _ if (0..rest.len()).any(is_elsewhere) => KeyPlace::Anywhere,
+        0 => KeyPlace::Streams,
+        1 if !has_it() => KeyPlace::Column(0),
+        _ => KeyPlace::Anywhere,
+    }
 }

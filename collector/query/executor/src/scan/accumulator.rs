@@ -79,6 +79,12 @@ impl<'a> Matches<'a> {
         self.mask.rows_backwards().map(move |row| first + row)
     }
 
+    /// [`Matches::rows_backwards`] as a list.
+    pub(crate) fn list_backwards(&self) -> Vec<usize> {
+        let all = self.slice.rows();
+        if self.count() == all.len() { all.rev().collect() } else { self.rows_backwards().collect() }
+    }
+
     /// Where to find a row again. Reads the times and sequences.
     pub(crate) fn found(&self, row: usize) -> FoundRecord {
         FoundRecord { position: self.columns().batch().position(row), source: self.source, row }

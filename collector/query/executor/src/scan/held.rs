@@ -45,6 +45,22 @@ impl<'s> Held<'s> {
         Ok(())
     }
 
+    /// Like `Vec::reserve`, and counts the added capacity.
+    #[inline]
+    pub(crate) fn reserve<T>(&mut self, list: &mut Vec<T>, additional: usize) -> Result<(), Stop> {
+        if additional <= list.capacity() - list.len() { Ok(()) } else { self.enlarge(list, additional) }
+    }
+
+    #[cold]
+    fn enlarge<T>(&mut self, list: &mut Vec<T>, additional: usize) -> Result<(), Stop> {
+        let (old, new) = (list.capacity(), (list.len() + additional).max(list.capacity() * 2).max(4));
+        // While it grows, the old list is there beside the new one.
+        self.take((new * size_of::<T>()) as u64)?;
+        list.reserve_exact(new - list.len());
+        self.give_back((old * size_of::<T>()) as u64);
+        Ok(())
+    }
+
     /// Like `take`, for memory that only makes things faster: nothing is closed for it, and false means that none is
     /// free.
     pub(crate) fn take_if_free(&mut self, bytes: u64) -> bool {

@@ -4,9 +4,10 @@
 //! overlap in time; the least recently used is closed to open another.
 
 use super::plan::{Arrived, Window};
-use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS, WORKERS_MAX};
+use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS};
 use crate::work::Work;
 use basics::{ErrorClass, Reservation};
+use engine::limits::GROUP_RECORDS;
 use engine::manifest::PartEntry;
 use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
 use filter::limits::OPEN_GROUPS_MAX;
@@ -38,6 +39,8 @@ pub(crate) struct Sources {
 #[derive(Debug, Default)]
 struct SourceList {
     in_memory: Vec<Arc<Batch>>,
+    /// The records of those batches that may be inside the window.
+    head_records: usize,
     stored: Vec<Stored>,
     hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
     arrived: Arrived,
@@ -147,6 +150,10 @@ impl Sources {
         let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
         let mut list =
             SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
+        let is_inside = |batch: &&Arc<Batch>| {
+            may_hold(batch.collector(), batch.sequence_range(), batch.time_range(), batch.extent())
+        };
+        list.head_records = snapshot.batches().iter().filter(is_inside).map(|batch| batch.len()).sum();
         // Created first, so that it counts the index bytes read below.
         let empty = Sources::default();
         let parts = snapshot.parts().len() as u64;
@@ -276,11 +283,13 @@ impl Sources {
         self.work.set(work);
     }
 
-    /// How many workers the row groups justify. Each opens one at a time; together they leave half of the free memory.
+    /// How many workers the records justify. Each opens one row group at a time; together they leave half of the free memory.
     pub(super) fn workers_wanted(&self, guard: &QueryGuard) -> usize {
         let largest = self.unread().map(|(_, stored)| open_bytes(&stored.group)).max().unwrap_or(0);
         let fitting = usize::try_from(guard.free_bytes() / 2 / largest.max(1)).unwrap_or(usize::MAX);
-        (self.unread().count() / guard.groups_per_worker()).min(fitting).clamp(1, WORKERS_MAX)
+        ((self.unread().count() + self.list.head_records / GROUP_RECORDS) / guard.groups_per_worker())
+            .min(fitting)
+            .max(1)
     }
 
     /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.

@@ -1,8 +1,9 @@
 //! Sums that do not depend on the order of what is summed.
 //!
-//! Integers are summed in 128 bits. Doubles are summed as lists of doubles that do not overlap and whose sum is exact
-//! (Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997); only the result is rounded. Very large doubles are
-//! summed apart and scaled down, so that nothing on the way becomes infinite.
+//! Integers are summed in 128 bits, and so are doubles of ordinary size, in fixed point. Other doubles are summed as lists
+//! of doubles that do not overlap and whose sum is exact (Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997);
+//! only the result is rounded. Very large doubles are summed apart and scaled down, so that nothing on the way becomes
+//! infinite.
 
 use crate::scan::Held;
 use filter::{Number, Stop};
@@ -13,6 +14,8 @@ pub(super) struct ExactSum {
     count: u64,
     integers: i128,
     has_doubles: bool,
+    /// In units of [`FIXED_UNIT`].
+    fixed: i128,
     doubles: Expansion,
     /// Divided by [`SCALE`].
     huge: Expansion,
@@ -20,6 +23,9 @@ pub(super) struct ExactSum {
     infinite: Option<f64>,
 }
 
+/// The bits after the point of a fixed-point number.
+const FIXED_BITS: u64 = 68;
+const FIXED_UNIT: f64 = 1.0 / (1_u128 << FIXED_BITS) as f64;
 /// Doubles of at least this size are summed separately.
 const HUGE: f64 = 1e250;
 /// 2^300: dividing by a power of two is exact.
@@ -30,6 +36,7 @@ const SCALE: f64 = 2.037035976334486e90;
 struct Expansion(Vec<f64>);
 
 impl ExactSum {
+    #[inline]
     pub(super) fn add(&mut self, number: Number, held: &mut Held<'_>) -> Result<(), Stop> {
         self.count += 1;
         match number {
@@ -37,7 +44,9 @@ impl ExactSum {
             Number::Int(number) => self.integers += i128::from(number),
             Number::Double(number) => {
                 self.has_doubles = true;
-                if !number.is_finite() {
+                if let Some(sum) = to_fixed(number).and_then(|fixed| fixed.checked_add(self.fixed)) {
+                    self.fixed = sum;
+                } else if !number.is_finite() {
                     self.infinite = Some(self.infinite.unwrap_or(0.0) + number);
                 } else if number.abs() >= HUGE {
                     self.huge.add(number / SCALE, held)?;
@@ -50,12 +59,13 @@ impl ExactSum {
     }
 
     /// Adds another sum.
-    pub(super) fn absorb(&mut self, other: ExactSum, held: &mut Held<'_>) -> Result<(), Stop> {
+    pub(super) fn absorb(&mut self, other: &ExactSum, held: &mut Held<'_>) -> Result<(), Stop> {
         self.count += other.count;
         self.integers += other.integers;
         self.has_doubles |= other.has_doubles;
-        other.doubles.0.into_iter().try_for_each(|double| self.doubles.add(double, held))?;
-        other.huge.0.into_iter().try_for_each(|double| self.huge.add(double, held))?;
+        pieces(other.fixed).try_for_each(|piece| self.doubles.add(piece * FIXED_UNIT, held))?;
+        other.doubles.0.iter().copied().try_for_each(|double| self.doubles.add(double, held))?;
+        other.huge.0.iter().copied().try_for_each(|double| self.huge.add(double, held))?;
         if let Some(infinite) = other.infinite {
             self.infinite = Some(self.infinite.unwrap_or(0.0) + infinite);
         }
@@ -84,7 +94,7 @@ impl ExactSum {
             return infinite;
         }
         let mut all = Expansion(self.doubles.0.clone());
-        for piece in pieces(self.integers) {
+        for piece in pieces(self.integers).chain(pieces(self.fixed).map(|piece| piece * FIXED_UNIT)) {
             all.grow(piece);
         }
         if self.huge.0.iter().all(|part| *part == 0.0) {
@@ -95,6 +105,17 @@ impl ExactSum {
         all.0.iter().for_each(|part| scaled.grow(part / SCALE));
         scaled.rounded() * SCALE
     }
+}
+
+/// A double in units of [`FIXED_UNIT`]; `None` unless all bits of its significand fit.
+#[inline]
+fn to_fixed(number: f64) -> Option<i128> {
+    const FRACTION_BITS: u64 = 52;
+    const EXPONENT_BIAS: u64 = 1_023;
+    let bits = number.abs().to_bits();
+    let significand = i128::from(bits & ((1 << FRACTION_BITS) - 1) | 1 << FRACTION_BITS);
+    let shift = ((bits >> FRACTION_BITS) + FIXED_BITS).checked_sub(EXPONENT_BIAS + FRACTION_BITS)?;
+    (shift + FRACTION_BITS < 127).then(|| if number < 0.0 { -significand << shift } else { significand << shift })
 }
 
 /// Doubles whose sum is exactly the integer.

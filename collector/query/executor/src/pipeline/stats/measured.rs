@@ -1,19 +1,29 @@
 //! A figure over values that may be numbers, durations or sizes: `max(took)` of `12.5s` and `900ms` is `12.5s`.
 //!
 //! The three kinds are never mixed: each has its own figure, and the kind with the most values is the result. Ties go
-//! to numbers, then to durations. Figures that count take every value. Times have a minimum, a maximum and quantiles.
+//! to numbers, then to durations. Times have a minimum, a maximum and quantiles.
 
-use super::super::cell::Cell;
+use super::super::cell::{Cell, CellRef};
+use super::super::column::Column;
 use super::figure::Figure;
 use crate::scan::Held;
 use basics::Timestamp;
 use filter::{Number, Stop};
-use model::{Amount, AmountKind, StatFunction, Value};
+use model::{Amount, AmountKind, Value};
+
+/// What a value contributes to a figure.
+#[derive(Debug, Clone, Copy)]
+enum Measure {
+    Nothing,
+    Number(Number),
+    Amount(Amount),
+    Time(i64),
+}
 
 /// A figure so far.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct Measured {
-    /// Of numbers, and of everything that is counted.
+    /// Of numbers or times.
     plain: Figure,
     numbers: u64,
     /// The numbers are times. A field that holds a time holds nothing else.
@@ -23,101 +33,113 @@ pub(super) struct Measured {
 }
 
 /// The figure of one kind of amounts.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 struct OfKind {
     kind: AmountKind,
     figure: Figure,
     count: u64,
 }
 
-impl Measured {
-    pub(super) fn new(function: &StatFunction) -> Measured {
-        Measured { plain: Figure::new(function), numbers: 0, is_of_times: false, amounts: None }
-    }
-
-    /// Counts `rows` rows.
-    pub(super) fn count(&mut self, rows: u64) {
-        self.plain.count(rows);
-    }
-
-    /// Adds the value of `rows` rows, which exceeds one only for figures that count rows.
-    pub(super) fn add(
-        &mut self,
-        cell: &Cell,
-        rows: u64,
-        function: &StatFunction,
-        held: &mut Held<'_>,
-    ) -> Result<(), Stop> {
-        if let (Cell::Time(time), StatFunction::Min(_) | StatFunction::Max(_) | StatFunction::Quantile { .. }) =
-            (cell, function)
-        {
-            self.is_of_times = true;
-            return self.plain.add_number(Number::Int(time.0), held);
-        }
-        let amount = if is_of_numbers(function) { cell.amount() } else { None };
-        let Some(amount) = amount else {
-            self.numbers += u64::from(cell.number().is_some());
-            return self.plain.add(cell, rows, held);
-        };
-        if self.amounts.is_none() {
-            held.take(size_of::<[OfKind; 2]>() as u64)?;
-        }
-        let of_kinds = self.amounts.get_or_insert_with(|| {
-            Box::new([AmountKind::Duration, AmountKind::Size].map(|kind| OfKind {
-                kind,
-                figure: Figure::new(function),
-                count: 0,
-            }))
-        });
-        for of_kind in of_kinds.iter_mut().filter(|of_kind| of_kind.kind == amount.kind) {
-            of_kind.count += 1;
-            of_kind.figure.add_number(Number::Double(amount.quantity), held)?;
-        }
-        Ok(())
-    }
-
-    /// Adds what another worker counted for the same figure.
-    pub(super) fn absorb(&mut self, other: Measured, held: &mut Held<'_>) -> Result<(), Stop> {
-        self.plain.absorb(other.plain, held)?;
-        self.numbers += other.numbers;
-        self.is_of_times |= other.is_of_times;
-        match (&mut self.amounts, other.amounts) {
-            (_, None) => {}
-            (own @ None, others) => *own = others,
-            (Some(own), Some(others)) => {
-                for (own, other) in own.iter_mut().zip(*others) {
-                    own.count += other.count;
-                    own.figure.absorb(other.figure, held)?;
-                }
+/// Adds the first rows of a column to the figures of their groups. `empty` is the function's figure without numbers.
+#[inline(never)]
+pub(super) fn add_column(
+    figures: &mut [Measured],
+    column: &Column<'_>,
+    groups: &[usize],
+    empty: &Figure,
+    held: &mut Held<'_>,
+) -> Result<(), Stop> {
+    let mut parsed = vec![None; column.values.len()];
+    for (group, index) in groups.iter().zip(&column.indexes) {
+        let figure = &mut figures[*group];
+        // With a call in each arm, each type gets its own code.
+        match *column.value(*index) {
+            CellRef::Int(number) => figure.add(Measure::Number(Number::Int(number)), empty, held)?,
+            CellRef::Double(number) if !number.is_nan() => {
+                figure.add(Measure::Number(Number::Double(number)), empty, held)?
             }
+            CellRef::Duration(nanos) => figure.add(Measure::Amount(Amount::of_nanos(nanos)), empty, held)?,
+            ref other => figure.add(*parsed[*index].get_or_insert_with(|| parse(other)), empty, held)?,
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    pub(super) fn finish(self, seconds: Option<f64>) -> Cell {
-        let most = self.amounts.into_iter().flat_map(|amounts| *amounts).rev().max_by_key(|of_kind| of_kind.count);
-        match most.filter(|of_kind| of_kind.count > self.numbers) {
-            None => match self.plain.finish(seconds) {
-                Cell::Value(Value::Int(nanos)) if self.is_of_times => Cell::Time(Timestamp(nanos)),
-                other => other,
-            },
-            Some(OfKind { kind, figure, .. }) => match figure.finish(seconds) {
-                Cell::Value(Value::Double(quantity)) => {
-                    Cell::Value(Value::Str(Amount { kind, quantity }.to_string().into()))
-                }
-                other => other,
-            },
-        }
+/// The measure of a value that is not stored as a number or a duration.
+fn parse(cell: &CellRef<'_>) -> Measure {
+    match *cell {
+        CellRef::Str(text) => match Number::parse(text) {
+            Some(number) => Measure::Number(number),
+            None => Amount::parse(text).map_or(Measure::Nothing, Measure::Amount),
+        },
+        CellRef::Time(nanos) => Measure::Time(nanos),
+        // The text of an id may read as a number.
+        CellRef::TraceId(_) | CellRef::SpanId(_) => parse(&cell.to_cell().borrowed()),
+        _ => Measure::Nothing,
     }
 }
 
-fn is_of_numbers(function: &StatFunction) -> bool {
-    match function {
-        StatFunction::Count(_) | StatFunction::CountDistinct(_) | StatFunction::Rate => false,
-        StatFunction::Sum(_)
-        | StatFunction::Average(_)
-        | StatFunction::Min(_)
-        | StatFunction::Max(_)
-        | StatFunction::Quantile { .. } => true,
+impl Measured {
+    pub(super) fn new(empty: &Figure) -> Measured {
+        Measured { plain: empty.clone(), numbers: 0, is_of_times: false, amounts: None }
+    }
+
+    #[inline(always)]
+    fn add(&mut self, measure: Measure, empty: &Figure, held: &mut Held<'_>) -> Result<(), Stop> {
+        let (figure, number) = match measure {
+            Measure::Number(number) => {
+                self.numbers += 1;
+                (&mut self.plain, number)
+            }
+            Measure::Amount(Amount { kind, quantity }) => {
+                let of_kind = self.of_kind(kind, empty, held)?;
+                of_kind.count += 1;
+                (&mut of_kind.figure, Number::Double(quantity))
+            }
+            Measure::Time(nanos) if !matches!(empty, Figure::Sum(_) | Figure::Average(_)) => {
+                self.is_of_times = true;
+                (&mut self.plain, Number::Int(nanos))
+            }
+            Measure::Time(_) | Measure::Nothing => return Ok(()),
+        };
+        figure.add(number, held)
+    }
+
+    /// Adds another figure of the same function.
+    pub(super) fn absorb(&mut self, other: &Measured, empty: &Figure, held: &mut Held<'_>) -> Result<(), Stop> {
+        self.plain.absorb(&other.plain, held)?;
+        self.numbers += other.numbers;
+        self.is_of_times |= other.is_of_times;
+        for other in other.amounts.iter().flat_map(|amounts| &**amounts) {
+            let own = self.of_kind(other.kind, empty, held)?;
+            own.count += other.count;
+            own.figure.absorb(&other.figure, held)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn finish(&mut self) -> Cell {
+        let amounts = self.amounts.iter_mut().flat_map(|amounts| &mut **amounts);
+        let most = amounts.rev().max_by_key(|of_kind| of_kind.count).filter(|of_kind| of_kind.count > self.numbers);
+        let (figure, kind) = most.map_or((&mut self.plain, None), |most| (&mut most.figure, Some(most.kind)));
+        match (figure.finish(), kind) {
+            (None, _) => Cell::Missing,
+            (Some(Number::Int(nanos)), _) if self.is_of_times => Cell::Time(Timestamp(nanos)),
+            (Some(Number::Int(number)), _) => Cell::Value(Value::Int(number)),
+            (Some(Number::Double(number)), None) => Cell::Value(Value::Double(number)),
+            (Some(Number::Double(quantity)), Some(kind)) => {
+                Cell::Value(Value::Str(Amount { kind, quantity }.to_string().into()))
+            }
+        }
+    }
+
+    #[inline]
+    fn of_kind(&mut self, kind: AmountKind, empty: &Figure, held: &mut Held<'_>) -> Result<&mut OfKind, Stop> {
+        if self.amounts.is_none() {
+            held.take(size_of::<[OfKind; 2]>() as u64)?;
+        }
+        let new = |kind| OfKind { kind, figure: empty.clone(), count: 0 };
+        let amounts = self.amounts.get_or_insert_with(|| Box::new([AmountKind::Duration, AmountKind::Size].map(new)));
+        Ok(&mut amounts[usize::from(kind == AmountKind::Size)])
     }
 }

@@ -2,7 +2,6 @@ use super::table::{Hash, Table};
 use super::waiting::Waiting;
 use super::{BINS, Tables, Tally, TextBuffer};
 use crate::scan::{Held, Sources};
-use arrow_array::StringArray;
 use basics::{Clock, MemoryBudget, Reservation, Timestamp};
 use filter::QueryGuard;
 use proptest::prelude::*;
@@ -45,12 +44,11 @@ proptest! {
                 *known.entry(text.clone()).or_default() += 2;
                 tally.add(text, 2, guard, held).unwrap();
             }
-            let array = StringArray::from_iter_values(&texts);
             let counts: Vec<u32> = (0..texts.len()).map(|at| turns.get(at).copied().unwrap_or(1)).collect();
-            for (text, count) in texts.iter().zip(&counts) {
+            for (text, count) in texts.iter().zip(&counts).filter(|(_, count)| **count > 0) {
                 *known.entry(text.clone()).or_default() += u64::from(*count);
+                tally.add(text, u64::from(*count), guard, held).unwrap();
             }
-            tally.add_all(&array, &counts, guard, held).unwrap();
             tally.settle(guard, held).unwrap();
             assert_eq!(counted(&tally), known);
         });
@@ -85,18 +83,14 @@ proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
-    fn many_texts_are_counted_as_often_as_they_were_seen(turns in prop::collection::vec((numbers(3_000), any::<bool>()), 1..4)) {
+    fn many_texts_are_counted_as_often_as_they_were_seen(turns in prop::collection::vec(numbers(3_000), 1..4)) {
         with_memory(1 << 30, |held, guard, _| {
             let mut tally = Tally::default();
             let mut known: HashMap<String, u64> = HashMap::new();
-            for (numbers, are_many) in &turns {
+            for numbers in &turns {
                 let texts: Vec<String> = numbers.iter().map(|number| text_of(*number)).collect();
                 texts.iter().for_each(|text| *known.entry(text.clone()).or_default() += 1);
-                if *are_many {
-                    tally.add_all(&StringArray::from_iter_values(&texts), &vec![1; texts.len()], guard, held).unwrap();
-                } else {
-                    texts.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
-                }
+                texts.iter().for_each(|text| tally.add(text, 1, guard, held).unwrap());
             }
             tally.settle(guard, held).unwrap();
             assert_eq!(counted(&tally), known);

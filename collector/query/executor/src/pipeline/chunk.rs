@@ -1,0 +1,168 @@
+//! The input of `stats`, `top` and `sort | limit`: some rows, with a [`Column`] for each field that the pipe reads.
+//!
+//! Columns borrow from the batch where they can, also after `parse regex`. All other rows are read through a [`View`] and
+//! collected in a [`RowBuffer`], so each operator has one implementation.
+//!
+//! Start at [`ChunkReader::read`].
+
+use super::cell::{Cell, CellRef};
+use super::column::Column;
+use super::step::{RowStep, run_all};
+use super::view::{View, WORK_PER_VALUE, provides};
+use crate::limits::ROW_BUFFER_BYTES;
+use basics::Timestamp;
+use filter::limits::SLICE_RECORDS;
+use filter::{QueryGuard, Stop};
+use model::Field;
+use record_store::RecordColumns;
+
+/// At most [`SLICE_RECORDS`] rows in columns.
+#[derive(Debug)]
+pub(super) struct Chunk<'a> {
+    /// The number of each row in its batch or table.
+    pub(super) rows: Vec<usize>,
+    /// How many records each row stands for. More than one only for pipes that do nothing but count.
+    pub(super) weights: Vec<u64>,
+    columns: Vec<(&'a Field, Column<'a>)>,
+}
+
+/// Receives chunks.
+pub(super) type Sink<'s> = &'s mut dyn FnMut(Chunk<'_>) -> Result<(), Stop>;
+
+/// Passes stored records through steps, and reads fields of those that remain.
+#[derive(Debug)]
+pub(super) struct ChunkReader<'a> {
+    pub(super) steps: &'a [RowStep],
+    pub(super) fields: &'a [Field],
+}
+
+/// Turns single rows into chunks.
+#[derive(Debug)]
+pub(super) struct RowBuffer<'a> {
+    fields: &'a [Field],
+    rows: Vec<usize>,
+    /// Row after row.
+    cells: Vec<Cell>,
+    bytes: u64,
+}
+
+impl<'a> Chunk<'a> {
+    /// Rows without columns.
+    pub(super) fn new(rows: Vec<usize>) -> Chunk<'a> {
+        Chunk { weights: vec![1; rows.len()], rows, columns: Vec::new() }
+    }
+
+    /// Gives all rows one time, unless their own times were read.
+    pub(super) fn at(mut self, time: Timestamp) -> Chunk<'a> {
+        self.columns.push((&Field::Time, Column::constant(Some(CellRef::Time(time.0)), self.rows.len())));
+        self
+    }
+
+    /// Panics unless the field was read.
+    pub(super) fn column(&self, field: &Field) -> &Column<'a> {
+        &self.columns.iter().find(|(own, _)| *own == field).expect("a pipe lists the fields that it reads").1
+    }
+
+    /// Removes the rows that have an unread value, and returns them.
+    fn take_unread(&mut self) -> Vec<usize> {
+        let columns = self.columns.iter().map(|(_, column)| column);
+        let partial: Vec<_> = columns.filter(|column| column.values.iter().any(Option::is_none)).collect();
+        if partial.is_empty() {
+            return Vec::new();
+        }
+        let (read, unread): (Vec<usize>, Vec<usize>) = (0..self.rows.len())
+            .partition(|row| partial.iter().all(|column| column.values[column.indexes[*row]].is_some()));
+        let pick = |from: &[usize], rows: &[usize]| rows.iter().map(|row| from[*row]).collect::<Vec<_>>();
+        let unread = pick(&self.rows, &unread);
+        self.rows = pick(&self.rows, &read);
+        self.weights.truncate(read.len());
+        self.columns.iter_mut().for_each(|(_, column)| column.indexes = pick(&column.indexes, &read));
+        unread
+    }
+}
+
+impl<'a> ChunkReader<'a> {
+    /// Passes at most [`SLICE_RECORDS`] rows of a batch to `sink`. Passes nothing once the batch has reported damage.
+    pub(super) fn read(
+        &self,
+        columns: RecordColumns<'a>,
+        mut rows: Vec<usize>,
+        guard: &QueryGuard,
+        sink: Sink<'_>,
+    ) -> Result<(), Stop> {
+        let sink: Sink<'_> = &mut |chunk| {
+            if chunk.rows.is_empty() || columns.batch().damage().is_some() { Ok(()) } else { sink(chunk) }
+        };
+        if let Some(mut chunk) = self.borrow(columns, &rows, guard)? {
+            rows = chunk.take_unread();
+            sink(chunk)?;
+        }
+        let mut buffer = RowBuffer::new(self.fields);
+        for row in rows {
+            let mut view = View::stored(columns, row);
+            if run_all(self.steps, &mut view, guard)? {
+                buffer.push(row, &view, guard, sink)?;
+            }
+        }
+        buffer.flush(sink)
+    }
+
+    /// `None` if a step needs single rows.
+    fn borrow(
+        &self,
+        columns: RecordColumns<'a>,
+        rows: &[usize],
+        guard: &QueryGuard,
+    ) -> Result<Option<Chunk<'a>>, Stop> {
+        let parsed = match self.steps {
+            [] => Vec::new(),
+            [RowStep::Parse(parse)] => match parse.run_on_columns(columns, rows, guard)? {
+                Some(parsed) => parsed,
+                None => return Ok(None),
+            },
+            _ => return Ok(None),
+        };
+        let mut chunk = Chunk::new(rows.to_vec());
+        for field in self.fields {
+            let stored = |rows: &[usize]| Column::stored(columns, field, rows);
+            let column = match parsed.iter().find(|(made, _)| provides(made, field)) {
+                Some((_, column)) => column.clone().or(rows, stored),
+                None => stored(rows),
+            };
+            guard.spend(rows.len() * WORK_PER_VALUE + column.cells().map(CellRef::bytes).sum::<usize>())?;
+            chunk.columns.push((field, column));
+        }
+        Ok(Some(chunk))
+    }
+}
+
+impl<'a> RowBuffer<'a> {
+    pub(super) fn new(fields: &'a [Field]) -> RowBuffer<'a> {
+        RowBuffer { fields, rows: Vec::new(), cells: Vec::new(), bytes: 0 }
+    }
+
+    /// Copies the fields of a row, and flushes the buffer when it is full.
+    pub(super) fn push(&mut self, row: usize, view: &View<'_>, guard: &QueryGuard, sink: Sink<'_>) -> Result<(), Stop> {
+        for field in self.fields {
+            let cell = view.value(field, guard)?;
+            self.bytes += cell.bytes();
+            self.cells.push(cell);
+        }
+        self.rows.push(row);
+        if self.rows.len() < SLICE_RECORDS && self.bytes < ROW_BUFFER_BYTES { Ok(()) } else { self.flush(sink) }
+    }
+
+    /// Passes the buffered rows to `sink`, if there are any.
+    pub(super) fn flush(&mut self, sink: Sink<'_>) -> Result<(), Stop> {
+        let RowBuffer { fields, rows, cells, .. } = std::mem::replace(self, RowBuffer::new(self.fields));
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let mut chunk = Chunk::new(rows);
+        for (number, field) in fields.iter().enumerate() {
+            let values = cells.chunks(fields.len()).map(|row| Some(row[number].borrowed().in_form_of(field)));
+            chunk.columns.push((field, Column::plain(values)));
+        }
+        sink(chunk)
+    }
+}

@@ -1,0 +1,164 @@
+//! Reads a field of stored records as a [`Column`].
+//!
+//! Always true: a value that is read here equals that of `View::value`. A value that would have to be built, such as a map
+//! or a field of an unparsed line, is left unread.
+
+use super::super::cell::CellRef;
+use super::super::view::MESSAGE;
+use super::{Column, span_of};
+use arrow_array::{Array, FixedSizeBinaryArray, StringArray};
+use engine::{AttributeColumn, Batch, KeyPlace, RestColumn, Strings};
+use model::{Field, RecordField, Severity, Stream, ValueKind};
+use record_store::RecordColumns;
+use std::borrow::Cow;
+
+const MISSING: Option<CellRef<'static>> = Some(CellRef::Missing);
+
+impl<'a> Column<'a> {
+    /// Reads a field in these rows of a batch. The caller must check the batch for damage afterwards.
+    pub(in crate::pipeline) fn stored(columns: RecordColumns<'a>, field: &'a Field, rows: &[usize]) -> Column<'a> {
+        let batch = columns.batch();
+        match (field, columns.spans()) {
+            (Field::Time, _) => numbers(batch.times(), rows, CellRef::Time),
+            (Field::Attribute(key), _) => attribute(batch, key, rows),
+            (Field::BodyPath(_), _) => Column::constant(None, rows.len()),
+            (Field::Body | Field::Record(RecordField::Name), _) => bodies(columns, rows),
+            (Field::Service, _) => of_streams(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
+            (Field::ScopeName, _) => of_streams(batch, rows, |stream| nonempty(&stream.scope_name)),
+            (Field::Level, _) => {
+                let severities = columns.severity();
+                named(severities, rows, |row| Severity(severities[row]).level().map_or("", |level| level.name()))
+                    .or(rows, |rows| texts(columns.severity_texts(), rows))
+            }
+            (Field::TraceId, _) => ids(columns.trace_ids(), rows, CellRef::TraceId),
+            (Field::SpanId, _) => ids(columns.span_ids(), rows, CellRef::SpanId),
+            (Field::EventName, _) => texts(columns.event_names(), rows),
+            (Field::Record(RecordField::SeverityText), _) => texts(columns.severity_texts(), rows),
+            (Field::Record(RecordField::Message), _) => {
+                let messages = rows.iter().map(|row| match columns.message(*row) {
+                    Cow::Borrowed(message) => nonempty(message),
+                    Cow::Owned(_) => None,
+                });
+                Column::plain(messages).or(rows, |rows| attribute(batch, MESSAGE, rows))
+            }
+            (Field::Record(RecordField::Duration), Some(spans)) => numbers(spans.durations(), rows, CellRef::Duration),
+            (Field::Record(RecordField::Kind), Some(spans)) => named(spans.kinds(), rows, |row| spans.kind(row).name()),
+            (Field::Record(RecordField::Status), Some(spans)) => {
+                named(spans.statuses(), rows, |row| spans.status(row).name())
+            }
+            (Field::Record(RecordField::ParentSpanId), Some(spans)) => {
+                ids(spans.parent_span_ids(), rows, CellRef::SpanId)
+            }
+            (Field::Record(_), _) => Column::constant(None, rows.len()),
+        }
+    }
+}
+
+fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
+    let inherited = |rows: &[usize]| of_streams(batch, rows, |stream| stream_attribute(stream, key));
+    match batch.key_place(key) {
+        Some(KeyPlace::Column(number)) => typed(batch.typed_column(number), rows),
+        Some(KeyPlace::Streams) => inherited(rows),
+        Some(KeyPlace::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
+            .or(rows, |rows| {
+                let rest = batch.rest();
+                Column::plain(rows.iter().map(|row| rest_attribute(&rest, key, *row)))
+            })
+            .or(rows, inherited),
+    }
+}
+
+fn rest_attribute<'a>(rest: &RestColumn<'a>, key: &str, row: usize) -> Option<CellRef<'a>> {
+    let may_enclose =
+        |entry| matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map) && key.starts_with(rest.key(entry));
+    match rest.entries(row).find(|entry| rest.key(*entry) == key) {
+        Some(entry) => (rest.kind(entry) == ValueKind::Str).then(|| CellRef::Str(rest.text(entry))),
+        None if rest.entries(row).any(may_enclose) => None,
+        None => MISSING,
+    }
+}
+
+fn stream_attribute<'a>(stream: &'a Stream, key: &'a str) -> Option<CellRef<'a>> {
+    match stream.attribute_values(key).next() {
+        Some(value) => Some(CellRef::of(value)),
+        None => match stream.values_at(key)[..] {
+            [] => MISSING,
+            [value] => Some(CellRef::of(value)),
+            _ => None,
+        },
+    }
+}
+
+fn first_present<'a>(columns: impl Iterator<Item = AttributeColumn<'a>>, rows: &[usize]) -> Column<'a> {
+    columns.fold(Column::constant(MISSING, rows.len()), |found, column| found.or(rows, |rows| typed(column, rows)))
+}
+
+/// Reads null entries like the others, and replaces them afterwards.
+fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]) -> Column<'a> {
+    let (mut column, nulls) = match stored {
+        AttributeColumn::Str(Strings::Each(texts)) => {
+            (Column::plain(rows.iter().map(|row| Some(CellRef::Str(texts.value(*row))))), texts.nulls())
+        }
+        AttributeColumn::Str(Strings::Distinct { numbers, values }) => {
+            let code = |row: usize| numbers.values()[row].cast_unsigned() as usize;
+            let text = |row| (code(row) < values.len()).then(|| CellRef::Str(values.value(code(row))));
+            (Column::coded(rows, |row| code(row) as u64, text), numbers.nulls())
+        }
+        AttributeColumn::Bool(flags) => {
+            let flag = |row| flags.value(row);
+            (Column::coded(rows, |row| flag(row).into(), |row| Some(CellRef::Bool(flag(row)))), flags.nulls())
+        }
+        AttributeColumn::Int(ints) => {
+            let int = |row: usize| ints.values()[row];
+            (Column::coded(rows, |row| int(row).cast_unsigned(), |row| Some(CellRef::Int(int(row)))), ints.nulls())
+        }
+        AttributeColumn::Double(doubles) => (numbers(doubles.values(), rows, CellRef::Double), doubles.nulls()),
+    };
+    if let Some(nulls) = nulls.filter(|nulls| nulls.null_count() > 0) {
+        let missing = column.values.len();
+        column.values.push(MISSING);
+        for (index, row) in column.indexes.iter_mut().zip(rows) {
+            *index = std::hint::select_unpredictable(nulls.is_valid(*row), *index, missing);
+        }
+    }
+    column
+}
+
+fn bodies<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
+    let (bodies, kinds) = (columns.bodies_of(span_of(rows)), columns.body_kinds());
+    let is_text = |row: usize| kinds.is_none_or(|kinds| kinds[row] == ValueKind::Str as u8);
+    Column::plain(rows.iter().map(|row| is_text(*row).then(|| CellRef::Str(bodies.texts.value(row - bodies.first)))))
+}
+
+fn of_streams<'a>(batch: &'a Batch, rows: &[usize], value: impl Fn(&'a Stream) -> Option<CellRef<'a>>) -> Column<'a> {
+    let indexes = batch.stream_indexes();
+    Column::coded(rows, |row| indexes[row].into(), |row| value(&batch.streams()[indexes[row] as usize]))
+}
+
+fn named<'a>(codes: &[u8], rows: &[usize], name: impl Fn(usize) -> &'a str) -> Column<'a> {
+    Column::coded(rows, |row| codes[row].into(), |row| nonempty(name(row)))
+}
+
+fn numbers<'a, T: Copy>(numbers: &[T], rows: &[usize], cell: impl Fn(T) -> CellRef<'a>) -> Column<'a> {
+    Column::plain(rows.iter().map(|row| Some(cell(numbers[*row]))))
+}
+
+fn ids<'a, const BYTES: usize>(
+    ids: &FixedSizeBinaryArray,
+    rows: &[usize],
+    id: impl Fn([u8; BYTES]) -> CellRef<'a>,
+) -> Column<'a> {
+    let (ids, _) = ids.value_data().as_chunks();
+    numbers(ids, rows, |bytes| if bytes == [0; BYTES] { CellRef::Missing } else { id(bytes) })
+}
+
+fn texts<'a>(texts: Option<&'a StringArray>, rows: &[usize]) -> Column<'a> {
+    match texts.filter(|texts| !texts.value_data().is_empty()) {
+        Some(texts) => Column::plain(rows.iter().map(|row| nonempty(texts.value(*row)))),
+        None => Column::constant(MISSING, rows.len()),
+    }
+}
+
+fn nonempty(text: &str) -> Option<CellRef<'_>> {
+    if text.is_empty() { MISSING } else { Some(CellRef::Str(text)) }
+}

@@ -1,0 +1,135 @@
+//! One figure of all groups. It takes a column, and the number of each row's group.
+
+use super::super::cell::{Cell, CellRef};
+use super::super::chunk::Chunk;
+use super::super::column::Column;
+use super::super::keys::{KeyMap, in_batches, prefetch};
+use super::figure::Figure;
+use super::measured::{Measured, add_column};
+use crate::scan::Held;
+use filter::Stop;
+use model::{Field, StatFunction, Value};
+
+/// The state of one figure, by the number of the group.
+#[derive(Debug)]
+pub(super) enum Aggregate {
+    Count(Vec<u64>),
+    Rate(Vec<u64>),
+    Distinct(Vec<KeyMap<()>>),
+    Numeric { empty: Figure, figures: Vec<Measured> },
+}
+
+impl Aggregate {
+    pub(super) fn new(function: &StatFunction) -> Aggregate {
+        let empty = match function {
+            StatFunction::Count(_) => return Aggregate::Count(Vec::new()),
+            StatFunction::Rate => return Aggregate::Rate(Vec::new()),
+            StatFunction::CountDistinct(_) => return Aggregate::Distinct(Vec::new()),
+            StatFunction::Sum(_) => Figure::Sum(Default::default()),
+            StatFunction::Average(_) => Figure::Average(Default::default()),
+            StatFunction::Min(_) => Figure::Min(None),
+            StatFunction::Max(_) => Figure::Max(None),
+            StatFunction::Quantile { share, .. } => Figure::Quantile { share: *share, numbers: Vec::new() },
+        };
+        Aggregate::Numeric { empty, figures: Vec::new() }
+    }
+
+    /// The memory of a group without values.
+    pub(super) fn group_bytes(&self) -> usize {
+        match self {
+            Aggregate::Count(_) | Aggregate::Rate(_) => size_of::<u64>(),
+            Aggregate::Distinct(_) => size_of::<KeyMap<()>>(),
+            Aggregate::Numeric { .. } => size_of::<Measured>(),
+        }
+    }
+
+    /// Adds groups without values. The caller has charged them.
+    pub(super) fn resize(&mut self, group_count: usize) {
+        match self {
+            Aggregate::Count(counts) | Aggregate::Rate(counts) => counts.resize(group_count, 0),
+            Aggregate::Distinct(sets) => sets.resize_with(group_count, KeyMap::default),
+            Aggregate::Numeric { empty, figures } => figures.resize_with(group_count, || Measured::new(empty)),
+        }
+    }
+
+    /// Adds the first rows of a chunk, one for each entry of `groups`.
+    pub(super) fn add(
+        &mut self,
+        chunk: &Chunk<'_>,
+        field: Option<&Field>,
+        groups: &[usize],
+        held: &mut Held<'_>,
+    ) -> Result<(), Stop> {
+        match (self, field.map(|field| chunk.column(field))) {
+            (Aggregate::Count(counts) | Aggregate::Rate(counts), column) => {
+                for (row, (group, weight)) in groups.iter().zip(&chunk.weights).enumerate() {
+                    let is_missing = column.is_some_and(|column| matches!(column.cell(row), CellRef::Missing));
+                    counts[*group] += if is_missing { 0 } else { *weight };
+                }
+            }
+            (Aggregate::Distinct(sets), Some(column)) => {
+                in_batches(
+                    unrepeated(column, groups).into_iter(),
+                    |row| [column.cell(row)],
+                    |keys| {
+                        prefetch(keys.iter().map(|(row, key)| (&sets[groups[*row]], *key)));
+                        keys.iter().try_for_each(|(row, key)| sets[groups[*row]].insert(key, held))
+                    },
+                )?;
+            }
+            (Aggregate::Numeric { empty, figures }, Some(column)) => add_column(figures, column, groups, empty, held)?,
+            (Aggregate::Distinct(_) | Aggregate::Numeric { .. }, None) => unreachable!("these functions have a field"),
+        }
+        Ok(())
+    }
+
+    /// Adds a group of another aggregate of the same function to `group`.
+    pub(super) fn absorb(
+        &mut self,
+        group: usize,
+        (other, from): (&Aggregate, usize),
+        held: &mut Held<'_>,
+    ) -> Result<(), Stop> {
+        match (self, other) {
+            (Aggregate::Count(counts), Aggregate::Count(more)) | (Aggregate::Rate(counts), Aggregate::Rate(more)) => {
+                counts[group] += more[from];
+                Ok(())
+            }
+            (Aggregate::Distinct(sets), Aggregate::Distinct(more)) => {
+                more[from].iter().try_for_each(|(key, ())| sets[group].insert(key, held))
+            }
+            (Aggregate::Numeric { empty, figures }, Aggregate::Numeric { figures: more, .. }) => {
+                figures[group].absorb(&more[from], empty, held)
+            }
+            (Aggregate::Count(_) | Aggregate::Rate(_) | Aggregate::Distinct(_) | Aggregate::Numeric { .. }, _) => {
+                unreachable!("both are of one function")
+            }
+        }
+    }
+
+    /// The figure of a group, which covers this many seconds.
+    pub(super) fn finish(&mut self, group: usize, seconds: Option<f64>) -> Cell {
+        match self {
+            Aggregate::Count(counts) => Cell::of_count(counts[group]),
+            // Beyond 2^53 records a rate is rounded.
+            Aggregate::Rate(counts) => {
+                seconds.map_or(Cell::Missing, |seconds| Cell::Value(Value::Double(counts[group] as f64 / seconds)))
+            }
+            Aggregate::Distinct(sets) => Cell::of_count(sets[group].len() as u64),
+            Aggregate::Numeric { figures, .. } => figures[group].finish(),
+        }
+    }
+}
+
+/// The rows that have a value, without most of those that repeat a value within its group.
+fn unrepeated(column: &Column<'_>, groups: &[usize]) -> Vec<usize> {
+    let (mut last_groups, mut rows, mut count) = (vec![usize::MAX; column.values.len()], vec![0; groups.len()], 0);
+    // Without branches, because neither condition is predictable.
+    for (row, (group, index)) in groups.iter().zip(&column.indexes).enumerate() {
+        let is_new = std::mem::replace(&mut last_groups[*index], *group) != *group;
+        rows[count] = row;
+        count += usize::from(is_new & !matches!(column.value(*index), CellRef::Missing));
+    }
+    rows.truncate(count);
+    rows
+}
