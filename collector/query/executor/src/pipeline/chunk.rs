@@ -1,12 +1,12 @@
 //! The input of `stats`, `top` and `sort | limit`: some rows, with a [`Column`] for each field that the pipe reads.
 //!
-//! Columns borrow from the batch where they can, also after `parse regex`. All other rows are read through a [`View`] and
+//! Columns borrow from the batch where they can, also after a `parse`. All other rows are read through a [`View`] and
 //! collected in a [`RowBuffer`], so each operator has one implementation.
 //!
 //! Start at [`ChunkReader::read`].
 
 use super::cell::{Cell, CellRef};
-use super::column::Column;
+use super::column::{Column, pick};
 use super::step::{RowStep, run_all};
 use super::view::{View, WORK_PER_VALUE, provides};
 use crate::limits::ROW_BUFFER_BYTES;
@@ -72,7 +72,6 @@ impl<'a> Chunk<'a> {
         }
         let (read, unread): (Vec<usize>, Vec<usize>) = (0..self.rows.len())
             .partition(|row| partial.iter().all(|column| column.values[column.indexes[*row]].is_some()));
-        let pick = |from: &[usize], rows: &[usize]| rows.iter().map(|row| from[*row]).collect::<Vec<_>>();
         let unread = pick(&self.rows, &unread);
         self.rows = pick(&self.rows, &read);
         self.weights.truncate(read.len());
@@ -116,7 +115,7 @@ impl<'a> ChunkReader<'a> {
     ) -> Result<Option<Chunk<'a>>, Stop> {
         let parsed = match self.steps {
             [] => Vec::new(),
-            [RowStep::Parse(parse)] => match parse.run_on_columns(columns, rows, guard)? {
+            [RowStep::Parse(parse)] => match parse.run_on_columns(columns, rows, self.fields, guard)? {
                 Some(parsed) => parsed,
                 None => return Ok(None),
             },

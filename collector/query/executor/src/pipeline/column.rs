@@ -7,6 +7,8 @@
 
 mod stored;
 
+pub(super) use stored::typed;
+
 use super::cell::CellRef;
 use filter::limits::SLICE_RECORDS;
 use std::ops::Range;
@@ -84,11 +86,15 @@ impl<'a> Column<'a> {
         }
         let gaps: Vec<usize> = (0..rows.len()).filter(|row| is_missing(&self.values[self.indexes[*row]])).collect();
         if !gaps.is_empty() {
-            let other = read(&gaps.iter().map(|gap| rows[*gap]).collect::<Vec<_>>());
-            gaps.iter().zip(other.indexes).for_each(|(gap, index)| self.indexes[*gap] = self.values.len() + index);
-            self.values.extend(other.values);
+            self.set_all(&gaps, read(&pick(rows, &gaps)));
         }
         self
+    }
+
+    /// Replaces the values of some rows, counted within the column, by those of `other`.
+    pub(super) fn set_all(&mut self, rows: &[usize], other: Column<'a>) {
+        rows.iter().zip(other.indexes).for_each(|(row, index)| self.indexes[*row] = self.values.len() + index);
+        self.values.extend(other.values);
     }
 
     /// Replaces the value of a row, counted within the column.
@@ -117,4 +123,9 @@ impl<'a> Column<'a> {
 pub(super) fn span_of(rows: &[usize]) -> Range<usize> {
     debug_assert!(rows.iter().rev().is_sorted());
     rows.last().zip(rows.first()).map_or(0..0, |(least, most)| *least..most + 1)
+}
+
+/// The entries of a list at these indexes.
+pub(super) fn pick(list: &[usize], indexes: &[usize]) -> Vec<usize> {
+    indexes.iter().map(|index| list[*index]).collect()
 }

@@ -8,6 +8,7 @@
 use super::cell::{Cell, CellRef};
 use crate::scan::Held;
 use filter::Stop;
+use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
 use model::Value;
 use std::hash::BuildHasher;
@@ -27,7 +28,7 @@ const TEXT_FORM: u8 = 10;
 const END: u8 = 0xff;
 
 /// A key of this length is stored in its slot, so a look-up follows no pointer.
-const SHORT_BYTES: usize = 23;
+const SHORT_BYTES: usize = size_of::<Key>();
 /// The key of no values.
 pub(super) const EMPTY_KEY: &[u8] = &[0; SHORT_BYTES];
 /// A smaller map is likely to be in the processor's caches.
@@ -40,23 +41,15 @@ const BATCH_BYTES: usize = 8 * 1_024;
 pub(super) struct KeyMap<V> {
     hasher: DefaultHashBuilder,
     table: HashTable<(Key, V)>,
+    long_keys: Vec<Box<[u8]>>,
 }
 
-#[derive(Debug)]
-enum Key {
-    Short([u8; SHORT_BYTES]),
-    /// With its hash, so that a growing table does not read the bytes.
-    Long(u32, Box<[u8]>),
-}
-
-impl Key {
-    fn bytes(&self) -> &[u8] {
-        match self {
-            Key::Short(bytes) => bytes,
-            Key::Long(_, bytes) => bytes,
-        }
-    }
-}
+/// A short key, or three words for a long one: [`LONG`], its hash and its index in `long_keys`.
+///
+/// An enum would be written in unaligned pieces, and each insert would then wait for the cache miss of the one before.
+type Key = [[u8; 8]; 3];
+/// No key begins like this.
+const LONG: [u8; 8] = [END; 8];
 
 impl<V> KeyMap<V> {
     pub(super) fn len(&self) -> usize {
@@ -65,15 +58,15 @@ impl<V> KeyMap<V> {
 
     /// The entries, in no order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&[u8], &V)> {
-        self.table.iter().map(|(key, value)| (key.bytes(), value))
+        self.table.iter().map(|(key, value)| (bytes_of(key, &self.long_keys), value))
     }
 
     #[inline(always)]
     pub(super) fn get_mut(&mut self, key: &[u8]) -> Option<&mut V> {
         let hash = hash(&self.hasher, key);
         let found = match <&[u8; SHORT_BYTES]>::try_from(key) {
-            Ok(key) => self.table.find_mut(hash, |(known, _)| matches!(known, Key::Short(known) if known == key)),
-            Err(_) => self.table.find_mut(hash, |(known, _)| known.bytes() == key),
+            Ok(key) => self.table.find_mut(hash, |(known, _)| known.as_flattened() == key),
+            Err(_) => self.table.find_mut(hash, |(known, _)| bytes_of(known, &self.long_keys) == key),
         };
         found.map(|(_, value)| value)
     }
@@ -81,8 +74,8 @@ impl<V> KeyMap<V> {
     /// Inserts a key that is not in the map.
     pub(super) fn insert_new(&mut self, key: &[u8], value: V, held: &mut Held<'_>) -> Result<(), Stop> {
         let rehash = |(key, _): &(Key, V)| match key {
-            Key::Short(key) => hash(&self.hasher, key),
-            Key::Long(half, _) => widen(*half),
+            [LONG, hash, _] => u64::from_ne_bytes(*hash),
+            short => hash(&self.hasher, short.as_flattened()),
         };
         if self.table.len() == self.table.capacity() {
             let old = self.table.allocation_size();
@@ -92,12 +85,17 @@ impl<V> KeyMap<V> {
             held.give_back((old + new_max).saturating_sub(self.table.allocation_size()) as u64);
         }
         let hash = hash(&self.hasher, key);
-        let slot = self.table.entry(hash, |_| false, rehash);
-        if let Ok(key) = key.try_into() {
-            slot.insert((Key::Short(key), value));
+        let stored = if let (&[first, second, third], []) = key.as_chunks() {
+            [first, second, third]
         } else {
+            held.reserve(&mut self.long_keys, 1)?;
             held.take(key.len().next_multiple_of(16) as u64)?;
-            slot.insert((Key::Long((hash >> u32::BITS) as u32, key.into()), value));
+            self.long_keys.push(key.into());
+            [LONG, hash.to_ne_bytes(), (self.long_keys.len() as u64 - 1).to_ne_bytes()]
+        };
+        // Unlike `insert_unique`, this is inlined, so the key goes straight into its slot.
+        if let Entry::Vacant(slot) = self.table.entry(hash, |_| false, rehash) {
+            slot.insert((stored, value));
         }
         Ok(())
     }
@@ -120,7 +118,7 @@ pub(super) fn prefetch<'a, V: 'a>(keys: impl Iterator<Item = (&'a KeyMap<V>, &'a
             slots.push(slot);
         }
     }
-    black_box(slots.iter().fold(0, |seen, (key, _)| seen ^ key.bytes()[SHORT_BYTES - 1]));
+    black_box(slots.iter().fold(0, |seen, (key, _)| seen ^ key[0][0] ^ key[2][0]));
 }
 
 /// Encodes the cells of each of `numbers`, and passes the numbers with their keys to `each`, some at a time.
@@ -178,13 +176,15 @@ fn hash(hasher: &DefaultHashBuilder, key: &[u8]) -> u64 {
         (SHORT_BYTES, Some(first), Some(last)) => {
             hasher.hash_one((u128::from_le_bytes(*first), u64::from_le_bytes(*last)))
         }
-        _ => widen((hasher.hash_one(key) >> u32::BITS) as u32),
+        _ => hasher.hash_one(key),
     }
 }
 
-/// A table uses both the lowest and the highest bits of a hash.
-fn widen(hash: u32) -> u64 {
-    u64::from(hash) << u32::BITS | u64::from(hash)
+fn bytes_of<'a>(key: &'a Key, long_keys: &'a [Box<[u8]>]) -> &'a [u8] {
+    match key {
+        [LONG, _, index] => &long_keys[usize::try_from(u64::from_ne_bytes(*index)).expect("it was an index")],
+        short => short.as_flattened(),
+    }
 }
 
 #[inline(always)]

@@ -4,16 +4,16 @@
 //! each value other than an object; nested ones are named by their path, with dots. Logfmt yields a field for each key.
 //! If two would have the same name, the one that `body.name` would find wins. A text that does not parse yields
 //! nothing.
+//!
+//! [`columns`] does the same for many stored records at once.
 
-use super::cell::{Cell, CellRef};
-use super::column::{Column, span_of};
+mod columns;
+
+use super::cell::Cell;
 use super::view::View;
 use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
-use filter::{
-    CompiledFilter, QueryError, QueryGuard, RowBitmap, Slice, Stop, compile_regex, json_fields, logfmt_fields,
-};
-use model::{Attributes, Field, Filter, InterruptibleRegex, ParseSyntax, TextTarget, Value};
-use record_store::RecordColumns;
+use filter::{CompiledFilter, QueryError, QueryGuard, Stop, compile_regex, json_fields, logfmt_fields};
+use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
 use std::cell::OnceCell;
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub(crate) struct Parse {
     from: Field,
     how: How,
     /// The expression as a filter on bodies, compiled on first use.
-    prefilter: OnceCell<Option<CompiledFilter>>,
+    prefilter: OnceCell<Option<Box<CompiledFilter>>>,
 }
 
 #[derive(Debug)]
@@ -52,71 +52,6 @@ impl Parse {
     /// The field that is read.
     pub(crate) fn from(&self) -> &Field {
         &self.from
-    }
-
-    /// Makes the fields of stored records; `None` for a syntax that needs single rows.
-    pub(super) fn run_on_columns<'a>(
-        &'a self,
-        columns: RecordColumns<'a>,
-        rows: &[usize],
-        guard: &QueryGuard,
-    ) -> Result<Option<Vec<(&'a Field, Column<'a>)>>, Stop> {
-        let How::Regex(regex, named) = &self.how else { return Ok(None) };
-        let empty = Column::constant(Some(CellRef::Missing), rows.len());
-        let mut made: Vec<_> = named.iter().map(|(_, field)| (&**field, empty.clone())).collect();
-        let candidates = self.candidates(regex, columns, rows, guard)?;
-        if candidates.is_empty() {
-            return Ok(Some(made));
-        }
-        let texts = Column::stored(columns, &self.from, &candidates.iter().map(|row| rows[*row]).collect::<Vec<_>>());
-        let mut first_rows = vec![None; texts.values.len()];
-        for (row, index) in candidates.into_iter().zip(&texts.indexes) {
-            let first = *first_rows[*index].get_or_insert(row);
-            match texts.values[*index] {
-                _ if first < row => made.iter_mut().for_each(|(_, column)| column.indexes[row] = column.indexes[first]),
-                Some(CellRef::Missing) => {}
-                Some(CellRef::Str(text)) => {
-                    guard.spend(text.len())?;
-                    let groups = regex.groups(text, &|work| guard.spend(work))?;
-                    for ((number, _), (_, column)) in named.iter().zip(&mut made) {
-                        if let Some(&Some(piece)) = groups.get(*number) {
-                            column.set(row, Some(CellRef::Str(piece)));
-                        }
-                    }
-                }
-                // Its text would have to be built.
-                _ => made.iter_mut().for_each(|(_, column)| column.set(row, None)),
-            }
-        }
-        Ok(Some(made))
-    }
-
-    /// The indexes of the rows in which the expression may match. A part's index rules out most bodies without reading them.
-    fn candidates(
-        &self,
-        regex: &InterruptibleRegex,
-        columns: RecordColumns<'_>,
-        rows: &[usize],
-        guard: &QueryGuard,
-    ) -> Result<Vec<usize>, Stop> {
-        let compile = || {
-            let target = TextTarget::Field(Field::Body);
-            CompiledFilter::compile(&Filter::Regex { target, regex: regex.plain().as_str().into() }).ok()
-        };
-        // A filter reads other bodies than strings in its own way.
-        let is_indexed =
-            self.from == Field::Body && columns.batch().group().is_some_and(|group| !group.has_other_messages());
-        let Some(Some(filter)) = is_indexed.then(|| self.prefilter.get_or_init(compile)) else {
-            return Ok((0..rows.len()).collect());
-        };
-        let span = span_of(rows);
-        let index_of = |row: usize| rows.binary_search_by(|known| (span.start + row).cmp(known)).ok();
-        let mut wanted = RowBitmap::first(span.len());
-        if rows.len() < span.len() {
-            wanted = wanted.retain(|row| index_of(row).is_some());
-        }
-        let matches = filter.matches(Slice::new(columns, span.clone()), wanted, guard)?;
-        Ok(matches.rows_backwards().filter_map(index_of).collect())
     }
 
     /// Makes the fields of one row.

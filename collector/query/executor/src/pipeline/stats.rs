@@ -168,7 +168,7 @@ impl Stats {
 
     /// Adds what another worker counted.
     pub(crate) fn absorb(&mut self, other: Stats, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        for (key, &from) in other.keys.iter() {
+        for (from, key) in by_number(&other.keys) {
             let group = self.group_of(key, guard, held)?;
             for (own, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
                 own.absorb(group, (other, from), held)?;
@@ -194,7 +194,7 @@ impl Stats {
             orders.find(|order| order.is_ne()).unwrap_or_else(|| order_of(left, right))
         });
         let (step, mut row) = (self.steps().next(), Vec::new());
-        for (key, &group) in self.keys.iter() {
+        for (group, key) in by_number(&self.keys) {
             decode_into(&mut row, key, held)?;
             let bucket = row.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
                 (Cell::Time(start), StatGroup::TimeBucket(_)) => Some(*start),
@@ -282,6 +282,13 @@ impl Buckets {
         });
         Ok(super::Made { rows: rows.collect(), columns: self.columns.clone() })
     }
+}
+
+/// The groups in the order in which they were found. Their figures are stored in that order, and it is often nearly sorted.
+fn by_number(keys: &KeyMap<usize>) -> impl Iterator<Item = (usize, &[u8])> {
+    let mut listed = vec![EMPTY_KEY; keys.len()];
+    keys.iter().for_each(|(key, number)| listed[*number] = key);
+    listed.into_iter().enumerate()
 }
 
 /// Replaces each time by the start of its bucket.

@@ -1,5 +1,6 @@
 //! Pipelines over a store, against plain maps over all of its records.
 
+mod columns;
 mod damage;
 mod page;
 
@@ -431,6 +432,9 @@ fn sums_do_not_depend_on_the_order_of_records() {
     let many = [value(1e16), value(1.0), value(-1e16), record_with(&[("x", Value::Int(i64::MAX))])];
     check("| stats sum(x), avg(x)", &many[..3], &["sum(x) avg(x)", "1.0 0.3333333333333333"]);
     let whole = [record_with(&[("x", Value::Int(i64::MAX))]), record_with(&[("x", Value::Int(i64::MAX))])];
+    // These overflow the fixed-point sum, or lie at the ends of its range.
+    let edges = [5e17, 5e17, 6e17, 1.6e-5, 1.5e-5, -5e17, -5e17, -6e17, -1.5e-5].map(value);
+    check("| stats sum(x)", &edges, &["sum(x)", "1.6e-5"]);
     check("| stats sum(x)", &whole, &["sum(x)", "1.8446744073709552e19"]);
 }
 

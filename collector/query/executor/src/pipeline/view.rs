@@ -7,10 +7,10 @@ use crate::limits::RESPONSE_COPIES;
 use crate::result;
 use crate::scan::Held;
 use basics::Timestamp;
-use engine::{Batch, KeyPlace};
-use filter::{QueryGuard, RowValues, Stop, own_values_at, value_at_path};
+use engine::{Batch, BodySource, KeyPlace};
+use filter::{QueryGuard, RowValues, Stop, other_body_value, own_values_at, value_at_path};
 use model::{
-    Amount, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
+    Amount, BodyPath, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
 };
 use record_store::RecordColumns;
 use std::sync::Arc;
@@ -187,24 +187,18 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Reports a pass over the body, which a path or the message takes however short its value is.
-    fn spend_body(&self, guard: &QueryGuard) -> Result<(), Stop> {
-        guard.spend(match self.base {
-            Base::Nothing => 0,
-            Base::Stored(columns, row) => columns.body().value(row).len(),
-            Base::Record(record) => usize::try_from(result::behind(&record.body)).unwrap_or(usize::MAX),
-        })
-    }
-
     fn values_of_base(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
-        if matches!(field, Field::BodyPath(_) | Field::Record(RecordField::Message)) {
-            self.spend_body(guard)?;
+        // A path or the message takes a pass over the body, however short its value is.
+        if let (Base::Record(record), Field::BodyPath(_) | Field::Record(RecordField::Message)) = (self.base, field) {
+            guard.spend(usize::try_from(result::behind(&record.body)).unwrap_or(usize::MAX))?;
         }
         Ok(match self.base {
             Base::Nothing => Vec::new(),
             Base::Stored(columns, row) => match field {
                 Field::Attribute(key) => stored_attribute(columns, row, key, guard)?,
+                Field::BodyPath(path) => stored_body_value(columns, row, path, guard)?.into_iter().collect(),
                 Field::Record(RecordField::Message) => {
+                    guard.spend(columns.message_work(row))?;
                     [nonempty(&[&columns.message(row)]), stored_attribute(columns, row, MESSAGE, guard)?].concat()
                 }
                 _ => stored_values(columns, row, field),
@@ -329,11 +323,29 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
         }
         Field::Record(field) => own_value(*field, &Own::stored(columns, row)).into_iter().collect(),
         // Read by the caller that has the guard.
-        Field::Attribute(_) => Vec::new(),
-        Field::BodyPath(path) => {
-            value_at_path(path, columns.body_kind(row), columns.body().value(row)).into_iter().collect()
-        }
+        Field::Attribute(_) | Field::BodyPath(_) => Vec::new(),
     }
+}
+
+fn stored_body_value(
+    columns: RecordColumns<'_>,
+    row: usize,
+    path: &BodyPath,
+    guard: &QueryGuard,
+) -> Result<Option<Value>, Stop> {
+    if columns.batch().shredded().is_none() {
+        guard.spend(columns.line(row).len())?;
+        return Ok(value_at_path(path, columns.body_kind(row), columns.line(row)));
+    }
+    let field = columns.batch().body_field(path.as_str());
+    if !field.others().value(row) {
+        return Ok(field.columns().find(|column| column.is_present(row)).map(|column| column.value(row)));
+    }
+    guard.spend(field.with_source(row, |source| match source {
+        BodySource::Body => columns.line(row).len(),
+        BodySource::Line(text) | BodySource::Json(text) => text.len(),
+    }))?;
+    Ok(other_body_value(&field, path, row))
 }
 
 /// The values of an attribute: first the one in a column of its own.
@@ -477,7 +489,15 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
         Field::Time => {
             batch.times();
         }
-        Field::Body | Field::BodyPath(_) | Field::Record(RecordField::Name) => {
+        Field::BodyPath(path) => {
+            let field = batch.body_field(path.as_str());
+            field.columns().for_each(drop);
+            // The other values may come from any column of their lines.
+            if field.others().count_set_bits() > 0 {
+                touch(columns, &Field::Body);
+            }
+        }
+        Field::Body | Field::Record(RecordField::Name) => {
             columns.body();
             columns.body_kinds();
         }

@@ -21,7 +21,13 @@ impl<'a> Column<'a> {
         match (field, columns.spans()) {
             (Field::Time, _) => numbers(batch.times(), rows, CellRef::Time),
             (Field::Attribute(key), _) => attribute(batch, key, rows),
-            (Field::BodyPath(_), _) => Column::constant(None, rows.len()),
+            (Field::BodyPath(path), _) => {
+                let field = batch.body_field(path.as_str());
+                let is_other = |row| field.others().value(row);
+                first_present(field.columns(), rows).or(rows, |rows| {
+                    Column::coded(rows, |row| is_other(row).into(), |row| MISSING.filter(|_| !is_other(row)))
+                })
+            }
             (Field::Body | Field::Record(RecordField::Name), _) => bodies(columns, rows),
             (Field::Service, _) => of_streams(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
             (Field::ScopeName, _) => of_streams(batch, rows, |stream| nonempty(&stream.scope_name)),
@@ -35,11 +41,7 @@ impl<'a> Column<'a> {
             (Field::EventName, _) => texts(columns.event_names(), rows),
             (Field::Record(RecordField::SeverityText), _) => texts(columns.severity_texts(), rows),
             (Field::Record(RecordField::Message), _) => {
-                let messages = rows.iter().map(|row| match columns.message(*row) {
-                    Cow::Borrowed(message) => nonempty(message),
-                    Cow::Owned(_) => None,
-                });
-                Column::plain(messages).or(rows, |rows| attribute(batch, MESSAGE, rows))
+                messages(columns, rows).or(rows, |rows| attribute(batch, MESSAGE, rows))
             }
             (Field::Record(RecordField::Duration), Some(spans)) => numbers(spans.durations(), rows, CellRef::Duration),
             (Field::Record(RecordField::Kind), Some(spans)) => named(spans.kinds(), rows, |row| spans.kind(row).name()),
@@ -93,8 +95,8 @@ fn first_present<'a>(columns: impl Iterator<Item = AttributeColumn<'a>>, rows: &
     columns.fold(Column::constant(MISSING, rows.len()), |found, column| found.or(rows, |rows| typed(column, rows)))
 }
 
-/// Reads null entries like the others, and replaces them afterwards.
-fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]) -> Column<'a> {
+/// Reads a typed column. Null entries are read like the others, and replaced afterwards.
+pub(in crate::pipeline) fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]) -> Column<'a> {
     let (mut column, nulls) = match stored {
         AttributeColumn::Str(Strings::Each(texts)) => {
             (Column::plain(rows.iter().map(|row| Some(CellRef::Str(texts.value(*row))))), texts.nulls())
@@ -127,7 +129,29 @@ fn typed<'a>(stored: AttributeColumn<'a>, rows: &[usize]) -> Column<'a> {
 fn bodies<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
     let (bodies, kinds) = (columns.bodies_of(span_of(rows)), columns.body_kinds());
     let is_text = |row: usize| kinds.is_none_or(|kinds| kinds[row] == ValueKind::Str as u8);
-    Column::plain(rows.iter().map(|row| is_text(*row).then(|| CellRef::Str(bodies.texts.value(row - bodies.first)))))
+    let (mut column, mut last) = (Column { values: Vec::new(), indexes: Vec::with_capacity(rows.len()) }, None);
+    // Parts keep similar bodies together, so the names of spans come in runs.
+    for row in rows {
+        let text = is_text(*row).then(|| bodies.texts.value(row - bodies.first));
+        if last.replace(text) != Some(text) {
+            column.values.push(text.map(CellRef::Str));
+        }
+        column.indexes.push(column.values.len() - 1);
+    }
+    column
+}
+
+fn messages<'a>(columns: RecordColumns<'a>, rows: &[usize]) -> Column<'a> {
+    if let Some(lines) = columns.batch().shredded()
+        && let Some((number, _)) =
+            lines.message_columns().iter().find(|(_, own)| rows.iter().all(|row| own.value(*row)))
+    {
+        return typed(lines.values(*number), rows);
+    }
+    Column::plain(rows.iter().map(|row| match columns.message(*row) {
+        Cow::Borrowed(message) => nonempty(message),
+        Cow::Owned(_) => None,
+    }))
 }
 
 fn of_streams<'a>(batch: &'a Batch, rows: &[usize], value: impl Fn(&'a Stream) -> Option<CellRef<'a>>) -> Column<'a> {

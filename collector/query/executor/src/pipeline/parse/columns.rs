@@ -1,0 +1,144 @@
+//! Runs a `parse` on stored records, and returns columns that borrow from their batch.
+//!
+//! An expression runs once for each entry of a column. JSON and logfmt are parsed once for each skeleton, whose marks name
+//! the columns that hold the values. A row that is in doubt is left unread, for [`Parse::run`].
+
+use super::super::cell::{Cell, CellRef};
+use super::super::column::{Classes, Column, pick, span_of, typed};
+use super::super::view::View;
+use super::{How, Parse};
+use engine::{BodyKind, ShreddedLines};
+use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
+use model::{Field, Filter, InterruptibleRegex, TextTarget, Value, ValueKind};
+use record_store::RecordColumns;
+use std::sync::Arc;
+
+/// Fields that were made. A value is missing where the pipe made none.
+type Parsed<'a> = Vec<(&'a Field, Column<'a>)>;
+
+impl Parse {
+    /// Makes at least the `wanted` fields of these rows; `None` if they must be parsed one by one.
+    pub(in crate::pipeline) fn run_on_columns<'a>(
+        &'a self,
+        columns: RecordColumns<'a>,
+        rows: &[usize],
+        wanted: &'a [Field],
+        guard: &QueryGuard,
+    ) -> Result<Option<Parsed<'a>>, Stop> {
+        let has_no_maps =
+            || columns.body_kinds().is_none_or(|kinds| rows.iter().all(|row| kinds[*row] != ValueKind::Map as u8));
+        match (&self.how, columns.batch().shredded()) {
+            (How::Regex(regex, named), _) => self.by_regex(regex, named, columns, rows, guard).map(Some),
+            (How::Json | How::Logfmt, Some(lines)) if self.from == Field::Body && has_no_maps() => {
+                self.by_skeleton(lines, rows, wanted, guard).map(Some)
+            }
+            (How::Json | How::Logfmt, _) => Ok(None),
+        }
+    }
+
+    fn by_skeleton<'a>(
+        &self,
+        lines: ShreddedLines<'a>,
+        rows: &[usize],
+        wanted: &'a [Field],
+        guard: &QueryGuard,
+    ) -> Result<Parsed<'a>, Stop> {
+        let skeletons = lines.skeletons();
+        let classes = Classes::of(
+            rows.iter().map(|row| if skeletons.is_valid(*row) { skeletons.code(*row) as u64 } else { u64::MAX }),
+        );
+        let mut members = vec![Vec::new(); classes.firsts.len()];
+        classes.numbers.iter().enumerate().for_each(|(row, class)| members[*class].push(row));
+        let mut made: Parsed<'a> = wanted.iter().map(|field| (field, Column::constant(None, rows.len()))).collect();
+        for members in members.iter().filter(|members| skeletons.is_valid(rows[members[0]])) {
+            let Some(line) = lines.marked_line(skeletons.value(rows[members[0]]), None) else { continue };
+            let mut view = View::nothing();
+            view.make(Arc::new(Field::Body), Cell::Value(Value::Str(line.into())));
+            self.run(&mut view, guard)?;
+            view.made.remove(0);
+            // The line is stored as text, is of another syntax, or became too long with its marks.
+            if view.made.is_empty() {
+                continue;
+            }
+            for (field, column) in &mut made {
+                match view.made_value(field) {
+                    None => column.set_all(members, Column::constant(Some(CellRef::Missing), members.len())),
+                    Some(Cell::Value(Value::Str(text))) => {
+                        if let Some(mark) =
+                            lines.mark(text).filter(|mark| lines.keys()[mark.column].kind != BodyKind::Json)
+                        {
+                            column.set_all(members, typed(lines.values(mark.column), &pick(rows, members)));
+                        }
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+        Ok(made)
+    }
+
+    fn by_regex<'a>(
+        &'a self,
+        regex: &InterruptibleRegex,
+        named: &'a [(usize, Arc<Field>)],
+        columns: RecordColumns<'a>,
+        rows: &[usize],
+        guard: &QueryGuard,
+    ) -> Result<Parsed<'a>, Stop> {
+        let empty = Column::constant(Some(CellRef::Missing), rows.len());
+        let mut made: Vec<_> = named.iter().map(|(_, field)| (&**field, empty.clone())).collect();
+        let candidates = self.candidates(regex, columns, rows, guard)?;
+        if candidates.is_empty() {
+            return Ok(made);
+        }
+        let texts = Column::stored(columns, &self.from, &pick(rows, &candidates));
+        let mut first_rows = vec![None; texts.values.len()];
+        for (row, index) in candidates.into_iter().zip(&texts.indexes) {
+            let first = *first_rows[*index].get_or_insert(row);
+            match texts.values[*index] {
+                _ if first < row => made.iter_mut().for_each(|(_, column)| column.indexes[row] = column.indexes[first]),
+                Some(CellRef::Missing) => {}
+                Some(CellRef::Str(text)) => {
+                    guard.spend(text.len())?;
+                    let groups = regex.groups(text, &|work| guard.spend(work))?;
+                    for ((number, _), (_, column)) in named.iter().zip(&mut made) {
+                        if let Some(&Some(piece)) = groups.get(*number) {
+                            column.set(row, Some(CellRef::Str(piece)));
+                        }
+                    }
+                }
+                // Its text would have to be built.
+                _ => made.iter_mut().for_each(|(_, column)| column.set(row, None)),
+            }
+        }
+        Ok(made)
+    }
+
+    /// The indexes of the rows in which the expression may match. A part's index rules out most bodies without reading them.
+    fn candidates(
+        &self,
+        regex: &InterruptibleRegex,
+        columns: RecordColumns<'_>,
+        rows: &[usize],
+        guard: &QueryGuard,
+    ) -> Result<Vec<usize>, Stop> {
+        let compile = || {
+            let target = TextTarget::Field(Field::Body);
+            CompiledFilter::compile(&Filter::Regex { target, regex: regex.plain().as_str().into() }).ok().map(Box::new)
+        };
+        // A filter reads other bodies than strings in its own way.
+        let is_indexed =
+            self.from == Field::Body && columns.batch().group().is_some_and(|group| !group.has_other_messages());
+        let Some(Some(filter)) = is_indexed.then(|| self.prefilter.get_or_init(compile)) else {
+            return Ok((0..rows.len()).collect());
+        };
+        let span = span_of(rows);
+        let index_of = |row: usize| rows.binary_search_by(|known| (span.start + row).cmp(known)).ok();
+        let mut wanted = RowBitmap::first(span.len());
+        if rows.len() < span.len() {
+            wanted = wanted.retain(|row| index_of(row).is_some());
+        }
+        let matches = filter.matches(Slice::new(columns, span.clone()), wanted, guard)?;
+        Ok(matches.rows_backwards().filter_map(index_of).collect())
+    }
+}
