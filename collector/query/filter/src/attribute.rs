@@ -12,7 +12,6 @@ use super::value_test::{
     ValueTest, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
 };
 use crate::guard::{QueryGuard, Stop};
-use arrow_array::Array;
 use engine::{AttributeColumn, Batch, KeyPlace, RestColumn};
 use model::{Value, ValueKind, path};
 
@@ -33,7 +32,7 @@ pub(crate) fn attribute(
     let mut passed = RowBitmap::EMPTY;
     let mut open = candidates;
     for column in slice.columns().batch().attribute_columns(key) {
-        let here = open.and(slice.valid(nulls(column)));
+        let here = open.and(slice.valid(column.nulls()));
         if !here.is_empty() {
             passed = passed.or(in_column(column, test, slice, here, guard)?);
             open = open.and_not(here);
@@ -73,7 +72,7 @@ fn in_only_column(
         return Ok(RowBitmap::EMPTY);
     }
     let column = batch.typed_column(number);
-    let there = candidates.and(slice.valid(nulls(column)));
+    let there = candidates.and(slice.valid(column.nulls()));
     if there.is_empty() { Ok(there) } else { in_column(column, test, slice, there, guard) }
 }
 
@@ -102,15 +101,6 @@ fn any_passes<'v>(
         }
     }
     Ok(false)
-}
-
-pub(super) fn nulls(column: AttributeColumn<'_>) -> Option<&arrow_buffer::NullBuffer> {
-    match column {
-        AttributeColumn::Str(column) => column.nulls(),
-        AttributeColumn::Bool(column) => column.nulls(),
-        AttributeColumn::Int(column) => column.nulls(),
-        AttributeColumn::Double(column) => column.nulls(),
-    }
 }
 
 pub(super) fn in_column(

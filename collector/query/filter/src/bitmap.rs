@@ -86,7 +86,9 @@ impl RowBitmap {
         self.zip(other, |left, right| left | right)
     }
 
-    pub(crate) fn and_not(&self, other: RowBitmap) -> RowBitmap {
+    /// The records that only this set has.
+    #[inline]
+    pub fn and_not(&self, other: RowBitmap) -> RowBitmap {
         self.zip(other, |left, right| left & !right)
     }
 
@@ -147,6 +149,10 @@ impl RowBitmap {
     pub fn retain(self, keep: impl Fn(usize) -> bool) -> RowBitmap {
         let mut kept = RowBitmap::EMPTY;
         for (index, word) in self.words.into_iter().enumerate() {
+            if word == u64::MAX {
+                kept.words[index] = (0..64).fold(0, |bits, bit| bits | u64::from(keep(index * 64 + bit)) << bit);
+                continue;
+            }
             let mut open = word;
             let mut bits = 0;
             while open != 0 {

@@ -1,6 +1,7 @@
 //! The body, whatever its type.
 
 use super::bitmap::RowBitmap;
+use super::shredded::possible_lines;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, texts_that_pass};
 use crate::guard::{QueryGuard, Stop};
@@ -15,6 +16,16 @@ fn open_that_pass(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let (columns, rows) = (slice.columns(), slice.rows());
+    let open = possible_lines(test, slice, open, guard)?;
+    if open.is_empty() {
+        return Ok(open);
+    }
+    if let Some(lines) = columns.batch().shredded().filter(|_| open.count() * SPARSE_CANDIDATES < rows.len()) {
+        let texts = lines.render(Vec::from_iter(open.rows().map(|row| rows.start + row)).into_iter());
+        guard.spend(texts.value_data().len())?;
+        let mut texts = texts.iter();
+        return open.try_retain(|_| texts.next().flatten().map_or(Ok(false), |text| test.guarded_text(text, guard)));
+    }
     let are_few = open.count() * SPARSE_CANDIDATES < open.span().len();
     if let Some(mut page) = are_few.then(|| columns.passed_bodies(rows.clone())).flatten() {
         let mut is_whole = true;
@@ -58,11 +69,7 @@ pub(crate) fn body(
         Some(index) => {
             let known = index.messages(slice, strings, guard);
             // Texts are read only for undecided records.
-            let looked_at = match known.open.is_empty() {
-                true => RowBitmap::EMPTY,
-                false => open_that_pass(test, slice, known.open, guard)?,
-            };
-            known.passed.or(looked_at)
+            known.passed.or(open_that_pass(test, slice, known.open, guard)?)
         }
         None if strings.is_empty() => RowBitmap::EMPTY,
         None => texts_that_pass(test, columns.bodies_of(slice.rows()), slice, strings, guard)?,
@@ -70,9 +77,9 @@ pub(crate) fn body(
     let Some(kinds) = kinds else { return Ok(passed) };
     let others = candidates.and_not(strings).retain(|row| kinds[row] != ValueKind::Empty as u8);
     let start = slice.rows().start;
-    let others = others.try_retain(|row| {
+    let others = possible_lines(test, slice, others, guard)?.try_retain(|row| {
         let row = start + row;
-        stored_passes(test, columns.body_kind(row), columns.body().value(row), guard)
+        stored_passes(test, columns.body_kind(row), columns.line(row), guard)
     })?;
     Ok(passed.or(others))
 }

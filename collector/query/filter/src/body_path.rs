@@ -6,8 +6,9 @@
 
 mod json;
 
-use super::attribute::{in_column, nulls};
+use super::attribute::in_column;
 use super::bitmap::RowBitmap;
+use super::number::Number;
 use super::slice::Slice;
 use super::value_test::{ValueTest, stored_passes, value_passes};
 use crate::guard::{QueryGuard, Stop};
@@ -44,7 +45,7 @@ pub(crate) fn body_path(
     if others.is_empty() {
         return Ok(passed);
     }
-    let (path, start) = (Path::new(path.as_str()), slice.rows().start);
+    let (path, start) = (Path::new(path.as_str()).with_value_of(test), slice.rows().start);
     let others = others.try_retain(|row| {
         field.with_source(start + row, |source| match source {
             BodySource::Body => {
@@ -90,7 +91,7 @@ pub(super) fn in_body_column(
         }
     }
     let values = lines.values(column);
-    in_column(values, test, slice, candidates.and(slice.valid(nulls(values))), guard)
+    in_column(values, test, slice, candidates.and(slice.valid(values.nulls())), guard)
 }
 
 fn line_passes(
@@ -199,8 +200,8 @@ struct Path<'p> {
     /// Where each name ends.
     ends: [usize; BODY_PATH_NAMES_MAX],
     name_count: usize,
-    /// The last name that cannot be an index. It occurs in each body that has the field, unless it is written with escapes.
-    last_name: memmem::Finder<'p>,
+    /// The last name that cannot be an index, or the wanted value. A body that passes has it, or has escapes.
+    required: memmem::Finder<'p>,
 }
 
 impl<'p> Path<'p> {
@@ -214,11 +215,21 @@ impl<'p> Path<'p> {
         }
         let last_name =
             text.rsplit('.').find(|name| !name.bytes().all(|byte| byte.is_ascii_digit())).unwrap_or_default();
-        Path { text, ends, name_count, last_name: memmem::Finder::new(last_name) }
+        Path { text, ends, name_count, required: memmem::Finder::new(last_name) }
+    }
+
+    /// Looks for the value instead of the name, if only one passes and it has only one spelling.
+    fn with_value_of(self, test: &'p impl ValueTest) -> Path<'p> {
+        // A bare key of logfmt is true, and numbers, lists and maps have several spellings.
+        let is_string = |text: &str| text != "true" && !text.starts_with(['[', '{']) && Number::parse(text).is_none();
+        match test.only_texts() {
+            Some([text]) if is_string(text) => Path { required: memmem::Finder::new(text.as_bytes()), ..self },
+            _ => self,
+        }
     }
 
     fn may_be_in(&self, body: &str) -> bool {
-        self.last_name.find(body.as_bytes()).is_some() || memchr(b'\\', body.as_bytes()).is_some()
+        self.required.find(body.as_bytes()).is_some() || memchr(b'\\', body.as_bytes()).is_some()
     }
 }
 

@@ -11,13 +11,16 @@ use model::{Amount, AmountKind, Comparison};
 use std::cmp::Ordering;
 
 /// Whether a value with this ordering to the literal matches.
+#[inline]
 pub(crate) fn holds(comparison: Comparison, ordering: Ordering) -> bool {
-    match comparison {
-        Comparison::Less => ordering.is_lt(),
-        Comparison::LessOrEqual => ordering.is_le(),
-        Comparison::Greater => ordering.is_gt(),
-        Comparison::GreaterOrEqual => ordering.is_ge(),
-    }
+    // A bit each for less, equal and greater, so that a loop over values has no branch.
+    let passing: u8 = match comparison {
+        Comparison::Less => 0b001,
+        Comparison::LessOrEqual => 0b011,
+        Comparison::Greater => 0b100,
+        Comparison::GreaterOrEqual => 0b110,
+    };
+    passing >> (ordering as i8 + 1) & 1 == 1
 }
 
 /// A comparison with a number.
@@ -29,6 +32,7 @@ pub(crate) struct CompareNumber {
 }
 
 impl CompareNumber {
+    #[inline(always)]
     fn number(&self, number: Number) -> bool {
         number.compare(self.literal).is_some_and(|ordering| holds(self.comparison, ordering))
     }
@@ -43,10 +47,12 @@ impl ValueTest for CompareNumber {
         Number::parse(text).is_some_and(|number| self.number(number))
     }
 
+    #[inline(always)]
     fn int(&self, number: i64) -> bool {
         self.number(Number::Int(number))
     }
 
+    #[inline(always)]
     fn double(&self, number: f64) -> bool {
         self.number(Number::Double(number))
     }

@@ -91,10 +91,15 @@ impl CompiledFilter {
     }
 
     /// Words that occur somewhere in every matching record. None if that is not obvious.
-    pub fn required_keys(&self) -> Vec<u64> {
+    fn required_keys(&self) -> Vec<u64> {
         let mut keys = Vec::new();
         self.root.required_keys(&mut keys);
         keys
+    }
+
+    /// True when most row groups are likely to have no match, although their index does not rule them out.
+    pub fn is_selective(&self) -> bool {
+        self.root.names_body_value() || !self.required_keys().is_empty()
     }
 
     /// The candidates that match.
@@ -155,6 +160,17 @@ impl Node {
                 }
             }
             Node::All | Node::Nothing | Node::Condition(_) => {}
+        }
+    }
+
+    /// True when every match has a given value or word in a field of its body.
+    fn names_body_value(&self) -> bool {
+        match self {
+            Node::And(parts) => parts.iter().any(Node::names_body_value),
+            Node::Condition(Condition::Equals(field, _) | Condition::OneOf(field, _) | Condition::Text(field, _)) => {
+                matches!(field, Field::BodyPath(_))
+            }
+            Node::All | Node::Nothing | Node::Or(_) | Node::Not(_) | Node::Condition(_) => false,
         }
     }
 

@@ -44,6 +44,7 @@ mod regex;
 mod row;
 mod series_guard;
 mod service_label;
+mod shredded;
 mod slice;
 mod stream;
 mod strings;

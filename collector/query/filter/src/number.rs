@@ -28,7 +28,7 @@ impl Number {
     /// Reads a text that is a number in full.
     #[inline]
     pub fn parse(text: &str) -> Option<Number> {
-        Number::of(&Literal::number(text)?)
+        parse_short(text.as_bytes()).or_else(|| Number::of(&Literal::number(text)?))
     }
 
     /// Compares it with another number; `None` when either is NaN.
@@ -43,7 +43,30 @@ impl Number {
     }
 }
 
+/// Reads the usual numbers of logfmt: digits, perhaps with a point between them. A double holds 15 digits exactly, so one
+/// division rounds correctly.
+#[inline]
+fn parse_short(text: &[u8]) -> Option<Number> {
+    if !(1..=15).contains(&text.len()) {
+        return None;
+    }
+    let (mut digits, mut divisor) = (0_i64, 0_i64);
+    for (index, byte) in text.iter().enumerate() {
+        match byte {
+            b'0'..=b'9' => (digits, divisor) = (digits * 10 + i64::from(byte - b'0'), divisor * 10),
+            b'.' if divisor == 0 && index > 0 && index + 1 < text.len() => divisor = 1,
+            _ => return None,
+        }
+    }
+    Some(if divisor == 0 { Number::Int(digits) } else { Number::Double(digits as f64 / divisor as f64) })
+}
+
+#[inline]
 fn int_to_double(int: i64, double: f64) -> Option<Ordering> {
+    i32::try_from(int).map_or_else(|_| large_int_to_double(int, double), |int| f64::from(int).partial_cmp(&double))
+}
+
+fn large_int_to_double(int: i64, double: f64) -> Option<Ordering> {
     if double.is_nan() {
         return None;
     }

@@ -39,6 +39,8 @@ pub(crate) struct Prefilter {
     needs_more_than_ascii: bool,
     /// The piece is the whole term, and needs no word boundaries.
     is_all: bool,
+    /// See [`crate::value_test::ValueTest::piece`]; empty for none.
+    pub(crate) unbroken: Box<str>,
 }
 
 /// What is known of a text that is visited.
@@ -91,7 +93,9 @@ impl Prefilter {
             (_, "") => Some(PrefilterPiece::Nothing),
             (_, run) => Some(PrefilterPiece::Ascii(AsciiPiece::new(run.as_bytes()))),
         };
-        Prefilter { piece, behind_escapes, reads_escapes: true, needs_more_than_ascii, is_all }
+        let unbroken =
+            longest_run(&folded, |character| character.is_ascii_alphanumeric() || "._-/@".contains(character)).into();
+        Prefilter { piece, behind_escapes, reads_escapes: true, needs_more_than_ascii, is_all, unbroken }
     }
 
     /// Looks for a text that each match contains after folding, but which is only part of the test.

@@ -72,9 +72,11 @@ impl TextTest {
         let prefilter = Prefilter::of_part(&term.text);
         let (matcher, composed) = (ExactMatcher::new(term), compose(&term.text));
         let kept = part_kept_by_folding(&composed);
-        // No mark can follow the last letter of a whole word.
-        let index = if term.text.is_ascii() && (kept == composed || !term.is_open_end) {
-            let needle = Needle { text: &term.text, is_open_start: term.is_open_start, is_open_end: term.is_open_end };
+        // A letter that folding may not keep is in a variable only if the one before it is.
+        let is_cut = kept != composed;
+        let index = if term.text.is_ascii() && (!is_cut || kept.ends_with(char::is_alphanumeric)) {
+            let needle =
+                Needle { text: kept, is_open_start: term.is_open_start, is_open_end: term.is_open_end || is_cut };
             Some(IndexTest::exact_case(needle, matcher.clone()))
         } else {
             parts_of_text(vec![kept])
@@ -184,6 +186,10 @@ impl ValueTest for TextTest {
 
     fn id(&self, id: &[u8]) -> bool {
         self.matcher.is_match(&hexadecimal(id))
+    }
+
+    fn piece(&self) -> Option<&str> {
+        Some(&*self.prefilter.unbroken).filter(|piece| !piece.is_empty())
     }
 
     fn index(&self) -> Option<&IndexTest> {

@@ -66,6 +66,11 @@ pub(crate) trait ValueTest {
         None
     }
 
+    /// A folded piece of every text that passes, without the characters that border the values of a line.
+    fn piece(&self) -> Option<&str> {
+        None
+    }
+
     /// The test for a part's index. Most operators have none.
     fn index(&self) -> Option<&IndexTest> {
         None

@@ -77,6 +77,7 @@ impl LabelSteps {
     }
 
     /// The label that is unwrapped.
+    #[inline]
     pub fn unwrapped(&self) -> Option<usize> {
         self.unwrap.map(|(label, _)| label)
     }
@@ -87,6 +88,7 @@ impl LabelSteps {
     }
 
     /// True when the unwrapped label is read as a plain number.
+    #[inline]
     pub fn unwraps_number(&self) -> bool {
         matches!(self.unwrap, Some((_, Conversion::Number)))
     }

@@ -171,11 +171,17 @@ impl<'a> AttributeColumn<'a> {
     /// True when the record has this attribute with this type.
     #[inline]
     pub fn is_present(&self, row: usize) -> bool {
-        match self {
-            AttributeColumn::Str(column) => column.is_valid(row),
-            AttributeColumn::Bool(column) => column.is_valid(row),
-            AttributeColumn::Int(column) => column.is_valid(row),
-            AttributeColumn::Double(column) => column.is_valid(row),
+        self.nulls().is_none_or(|nulls| nulls.is_valid(row))
+    }
+
+    /// Which records have a value; `None` for all.
+    #[inline]
+    pub fn nulls(&self) -> Option<&'a arrow_buffer::NullBuffer> {
+        match *self {
+            AttributeColumn::Str(column) => column.nulls(),
+            AttributeColumn::Bool(column) => column.nulls(),
+            AttributeColumn::Int(column) => column.nulls(),
+            AttributeColumn::Double(column) => column.nulls(),
         }
     }
 

@@ -21,7 +21,7 @@ mod write;
 pub use key::{BodyKey, BodyKind};
 pub(crate) use key::{BodyKeyCounts, SKELETON_COLUMN, Spelling};
 pub(crate) use leaves::may_have_path;
-pub(crate) use numbers::put_double;
+pub(crate) use numbers::{may_spell, put_double};
 pub(crate) use references::{Referenced, is_reference};
 pub(crate) use skeleton::{Placeholder, Skeleton};
 pub(crate) use write::{Bodies, Shredded, count_keys, shred};

@@ -97,6 +97,10 @@ fn finish(
             table.lines[series].flush();
             let Lines { cells, samples, .. } = std::mem::take(&mut table.lines[series]);
             guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len()))?;
+            // None of its lines had a sample in a window.
+            if cells.is_empty() && samples.is_empty() {
+                continue;
+            }
             let all = joined.entry(labels).or_default();
             all.0.extend(cells);
             all.1.extend(samples);
@@ -165,7 +169,7 @@ impl Table {
         Ok(self.lines.len() - 1)
     }
 
-    #[inline]
+    #[inline(always)]
     fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
         let lines = &mut self.lines[series];
         if let Some((_, figure)) = lines.last.as_mut().filter(|(last, _)| *last == cell) {
@@ -350,10 +354,10 @@ impl<'a> Counter<'a> {
             return Ok(());
         }
         guard.spend(selected.passed.len() * WORK_PER_LINE)?;
-        for &row in &selected.passed {
-            let value = if counts_lines { Some(1.0) } else { columns.sample(&selected, row)? };
+        let values = if counts_lines { vec![Some(1.0); selected.passed.len()] } else { columns.samples(&selected) };
+        let series = columns.series(&selected, |labels| self.table.series(labels, held, guard))?;
+        for ((&row, value), series) in selected.passed.iter().zip(values).zip(series) {
             let Some((value, cell)) = value.zip(cells(row)) else { continue };
-            let series = columns.series(&selected, row, |labels| self.table.series(labels, held, guard))?;
             match &positions {
                 Some(position) => self.table.add_sample(series, (position(row), value), held)?,
                 None => self.table.add(series, cell, value, held)?,

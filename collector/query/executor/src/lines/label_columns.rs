@@ -1,7 +1,7 @@
 //! Runs [`LabelSteps`] on the columns of shredded lines.
 //!
-//! Each label of a slice becomes a column of keys, which are equal only for equal texts. A filter, an `unwrap` or a
-//! grouping is evaluated on texts only for keys that it has not seen recently.
+//! Each label of a slice becomes a column of keys, which are equal only for equal texts. A filter or a grouping
+//! is evaluated on texts only for keys that it has not seen recently.
 //!
 //! Start at [`LabelColumns::select`].
 
@@ -10,11 +10,13 @@ use super::label_sources::{GroupSources, KNOWN_BYTES_MAX, MARKS_BYTES, SKELETONS
 use crate::limits::ENTRY_BYTES;
 use crate::scan::{Held, Matches};
 use arrow_array::Array;
+use arrow_buffer::BooleanBuffer;
 use engine::{AttributeColumn, BodyKind, Mark};
 use filter::limits::SLICE_RECORDS;
-use filter::{QueryError, QueryGuard, RowFilter, Stop};
+use filter::{QueryError, QueryGuard, RowBitmap, RowFilter, Stop};
 use logql::{LabelSteps, StreamLabel};
 use model::Severity;
+use record_store::RecordColumns;
 use std::collections::HashMap;
 
 /// How many results a [`Recent`] keeps.
@@ -23,15 +25,18 @@ const RECENT_SLOTS: usize = 2_048;
 const WORK_PER_LABEL: usize = 16;
 
 /// Stands for the text of a label within one row group.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Key {
-    /// [`EMPTY`], [`FIXED`], or a column and its decimals.
+    /// Zero, [`FIXED`], or a column and its decimals.
     source: u32,
     /// The number of a stream's labels, the code of a string, or the bits of a scalar.
     bits: u64,
 }
 
-const EMPTY: u32 = 0;
+const EMPTY: Key = Key { source: 0, bits: 0 };
+/// The key of a value that only the parser can read.
+const UNKNOWN: Key = Key { source: 0, bits: 1 };
+/// The source of a stream's labels.
 const FIXED: u32 = 1;
 
 /// One worker's state for the label steps of a plan.
@@ -39,14 +44,13 @@ const FIXED: u32 = 1;
 pub(super) struct LabelColumns {
     pub(super) steps: LabelSteps,
     filters: Vec<(RowFilter, Recent<bool>)>,
-    samples: Recent<Option<f64>>,
     series: Recent<usize>,
     finder: SourceFinder,
     /// The number of the open row group, and its sources.
     group: (u64, Option<GroupSources>),
     streams: StreamLabels,
-    /// By record of the slice, then by label.
-    keys: Vec<Key>,
+    /// By label, then by record of the slice.
+    keys: Vec<Vec<Key>>,
     /// By label.
     texts: Vec<Vec<u8>>,
     charged_bytes: u64,
@@ -65,7 +69,7 @@ struct StreamLabels {
 pub(super) struct Selected<'a> {
     /// Those that passed, ascending.
     pub(super) passed: Vec<usize>,
-    /// Those that need an entry, ascending.
+    /// Those that need an entry.
     pub(super) undecided: Vec<usize>,
     first_row: usize,
     /// By column.
@@ -77,12 +81,11 @@ impl LabelColumns {
         let filters = steps.filters.iter().map(|(filter, _)| Ok((RowFilter::compile(filter)?, Recent::default())));
         Ok(LabelColumns {
             filters: filters.collect::<Result<_, QueryError>>()?,
-            samples: Recent::default(),
             series: Recent::default(),
             finder: SourceFinder::new(&steps),
             group: (u64::MAX, None),
             streams: StreamLabels::default(),
-            keys: Vec::new(),
+            keys: vec![Vec::new(); steps.labels.len()],
             texts: vec![Vec::new(); steps.labels.len()],
             charged_bytes: 0,
             steps,
@@ -105,112 +108,109 @@ impl LabelColumns {
             self.charge(lines.skeletons().texts().len(), held)?;
             self.group = (number, self.finder.find(&self.steps, batch, guard)?);
         }
-        let mut selected = self.fill_keys(matches, guard)?;
+        let Some(sources) = &self.group.1 else { return Ok(Selected::all(matches)) };
+        let mut selected = Selected::of(matches, sources, lines.keys().len());
+        let mut is_filled = vec![false; self.texts.len()];
+        // A label is read only for the records that passed the filters before its first use.
+        for step in 0..=self.filters.len() {
+            for (label, is_filled) in is_filled.iter_mut().enumerate() {
+                let is_used = self.steps.filters.get(step).is_none_or(|(_, labels)| labels.contains(&label));
+                if is_used && !selected.passed.is_empty() && !std::mem::replace(is_filled, true) {
+                    guard.spend(selected.passed.len() * WORK_PER_LABEL)?;
+                    self.fill_keys(label, matches.columns(), &mut selected);
+                }
+            }
+            self.apply_filter(step, &mut selected, guard)?;
+        }
         self.charge(lines.skeletons().texts().len(), held)?;
-        if matches.is_damaged() {
-            return Ok(Selected::default());
-        }
-        for ((filter, recent), (_, labels)) in self.filters.iter_mut().zip(&self.steps.filters) {
-            guard.spend(selected.passed.len() * WORK_PER_LABEL)?;
-            let mut passed = Vec::with_capacity(selected.passed.len());
-            for &row in &selected.passed {
-                let keys = selected.keys(&self.keys, self.texts.len(), row);
-                let passes = recent.get(number, keys, labels, || {
-                    selected.put_texts(row, keys, labels, &self.streams, &mut self.texts);
-                    let index_of = |name: &str| labels.iter().find(|label| *self.steps.labels[**label] == *name);
-                    let label = |name: &str| index_of(name).map_or("", |label| as_text(&self.texts[*label]));
-                    filter.matches(&TextRow { line: "", label: &label }, guard)
-                })?;
-                passed.extend(passes.then_some(row));
-            }
-            selected.passed = passed;
-        }
-        Ok(selected)
+        Ok(if matches.is_damaged() { Selected::default() } else { selected })
     }
 
-    /// The unwrapped value of a record that passed.
-    #[inline]
+    /// The unwrapped value of each record that passed.
     #[expect(clippy::cast_precision_loss, reason = "parsing its digits rounds alike")]
-    pub(super) fn sample(&mut self, selected: &Selected<'_>, row: usize) -> Result<Option<f64>, Stop> {
-        let Some(label) = self.steps.unwrapped() else { return Ok(None) };
-        let keys = selected.keys(&self.keys, self.texts.len(), row);
-        match keys[label].mark().and_then(|mark| selected.values[mark.column]).filter(|_| self.steps.unwraps_number()) {
-            Some(AttributeColumn::Int(numbers)) => Ok(Some(numbers.value(row) as f64)),
-            Some(AttributeColumn::Double(numbers)) => Ok(Some(numbers.value(row))),
-            Some(AttributeColumn::Str(_) | AttributeColumn::Bool(_)) | None => {
-                self.samples.get(self.group.0, keys, &[label], || {
-                    selected.put_texts(row, keys, &[label], &self.streams, &mut self.texts);
-                    Ok(self.steps.sample(as_text(&self.texts[label])))
-                })
+    pub(super) fn samples(&mut self, selected: &Selected<'_>) -> Vec<Option<f64>> {
+        let Some(label) = self.steps.unwrapped() else { return vec![None; selected.passed.len()] };
+        let (keys, is_number) = (&self.keys[label], self.steps.unwraps_number());
+        let sample = |&row: &usize| {
+            let key = keys[row - selected.first_row];
+            match key.mark().and_then(|mark| selected.values[mark.column].as_ref()).filter(|_| is_number) {
+                Some(AttributeColumn::Int(_)) => return Some(key.bits.cast_signed() as f64),
+                Some(AttributeColumn::Double(_)) => return Some(f64::from_bits(key.bits)),
+                Some(AttributeColumn::Str(texts)) => return self.steps.sample(texts.value(row)),
+                Some(AttributeColumn::Bool(_)) | None => {}
             }
-        }
+            selected.put_texts(row, &self.keys, &[label], &self.streams, &mut self.texts);
+            self.steps.sample(as_text(&self.texts[label]))
+        };
+        selected.passed.iter().map(sample).collect()
     }
 
-    /// The series of a record that passed. `number` gets the names and values of the grouped labels.
-    #[inline]
+    /// The series of each record that passed. `number` gets the names and values of the grouped labels.
     pub(super) fn series(
         &mut self,
         selected: &Selected<'_>,
-        row: usize,
-        number: impl FnOnce(&mut dyn Iterator<Item = (&str, &str)>) -> Result<usize, Stop>,
-    ) -> Result<usize, Stop> {
+        mut number: impl FnMut(&mut dyn Iterator<Item = (&str, &str)>) -> Result<usize, Stop>,
+    ) -> Result<Vec<usize>, Stop> {
         let labels = self.steps.grouped.as_deref().unwrap_or_default();
-        let keys = selected.keys(&self.keys, self.texts.len(), row);
-        self.series.get(self.group.0, keys, labels, || {
-            selected.put_texts(row, keys, labels, &self.streams, &mut self.texts);
+        self.series.map(self.group.0, selected, &self.keys, labels, &mut |row| {
+            selected.put_texts(row, &self.keys, labels, &self.streams, &mut self.texts);
             number(&mut labels.iter().map(|label| (&*self.steps.labels[*label], as_text(&self.texts[*label]))))
         })
     }
 
-    /// Finds the keys of the matches. Those that have all of them count as passed.
-    fn fill_keys<'a>(&mut self, matches: &Matches<'a>, guard: &QueryGuard) -> Result<Selected<'a>, Stop> {
-        let (columns, rows, label_count) = (matches.columns(), matches.slice.rows(), self.texts.len());
-        let Some((sources, lines)) = self.group.1.as_ref().zip(columns.batch().shredded()) else {
-            return Ok(Selected::all(matches));
+    fn apply_filter(&mut self, step: usize, selected: &mut Selected<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let Some(((filter, recent), (_, labels))) = self.filters.get_mut(step).zip(self.steps.filters.get(step)) else {
+            return Ok(());
         };
-        let mut selected = Selected { first_row: rows.start, ..Selected::default() };
-        let mask =
-            sources.possible.as_ref().map_or(matches.mask, |possible| matches.slice.mask(possible).and(matches.mask));
-        if mask.is_empty() {
-            return Ok(selected);
-        }
-        guard.spend(mask.count() * label_count * WORK_PER_LABEL)?;
-        selected.values.resize(lines.keys().len(), None);
-        sources.columns.iter().for_each(|column| selected.values[*column] = Some(lines.values(*column)));
-        self.keys.resize(rows.len() * label_count, Key::default());
-        let (streams, severities) = (columns.batch().stream_indexes(), columns.severity());
-        let (skeletons, body_keys, may_be_empty) = (lines.skeletons(), lines.keys(), self.steps.reads_only_fields());
-        let mut last = (None, 0);
-        mask.for_each_row(|index| {
-            let row = rows.start + index;
-            let has_attribute = sources.with_attribute.as_ref().is_some_and(|rows| rows.value(row));
-            let Some(marks) = sources.marks_at(skeletons, row).filter(|_| !has_attribute) else {
-                return selected.undecided.push(row);
+        guard.spend(selected.passed.len() * WORK_PER_LABEL)?;
+        let passes = recent.map(self.group.0, selected, &self.keys, labels, &mut |row| {
+            selected.put_texts(row, &self.keys, labels, &self.streams, &mut self.texts);
+            let index_of = |name: &str| labels.iter().find(|label| *self.steps.labels[**label] == *name);
+            let label = |name: &str| index_of(name).map_or("", |label| as_text(&self.texts[*label]));
+            filter.matches(&TextRow { line: "", label: &label }, guard)
+        })?;
+        let mut passes = passes.into_iter();
+        selected.passed.retain(|_| passes.next() == Some(true));
+        Ok(())
+    }
+
+    /// Finds the keys of a label for the records that passed so far. Those without one become undecided.
+    fn fill_keys<'a>(&mut self, label: usize, columns: RecordColumns<'a>, selected: &mut Selected<'a>) {
+        let Some((sources, lines)) = self.group.1.as_ref().zip(columns.batch().shredded()) else { return };
+        let (keys, first, skeletons) = (&mut self.keys[label], selected.first_row, lines.skeletons());
+        keys.resize(SLICE_RECORDS, EMPTY);
+        let (distinct, mut may_lack) = (&sources.distinct[label], !self.steps.reads_only_fields());
+        for mark in distinct {
+            let has_mark = |row: &usize| sources.marks_at(skeletons, *row).is_some_and(|marks| marks[label] == *mark);
+            let some: Option<Vec<usize>> =
+                (distinct.len() > 1).then(|| selected.passed.iter().copied().filter(has_mark).collect());
+            let mut column = KeyColumn { keys, first, rows: some.as_ref().unwrap_or(&selected.passed) };
+            let Some(mark) = *mark else {
+                column.fill(|_| EMPTY);
+                continue;
             };
-            let own = (streams[row], severities[row]);
-            if last.0 != Some(own) {
-                let stream = &columns.batch().streams()[own.0 as usize];
-                last = (Some(own), self.streams.number(own, || self.steps.of_stream(stream, Severity(own.1).level())));
-            }
-            let keys = &mut self.keys[index * label_count..][..label_count];
-            for ((key, mark), stored) in keys.iter_mut().zip(marks).zip(&self.streams.labels[last.1]) {
-                let found = match (stored, mark) {
-                    (StreamLabel::Fixed(text), _) if !text.is_empty() => {
-                        Some(Key { source: FIXED, bits: last.1 as u64 })
-                    }
-                    (StreamLabel::Parsed, Some(mark)) => {
-                        Key::of(*mark, body_keys[mark.column].kind, selected.values[mark.column], row)
-                    }
-                    (StreamLabel::Fixed(_) | StreamLabel::Parsed, _) => Some(Key::default()),
-                };
-                match found.filter(|found| may_be_empty || found.source != EMPTY) {
-                    Some(found) => *key = found,
-                    None => return selected.undecided.push(row),
+            let values = *selected.values[mark.column].insert(lines.values(mark.column));
+            may_lack |= !column.read(mark, lines.keys()[mark.column].kind, values);
+        }
+        if !self.finder.are_parsed[label] {
+            let (streams, severities, mut last) = (columns.batch().stream_indexes(), columns.severity(), (None, 0));
+            for &row in &selected.passed {
+                let own = (streams[row], severities[row]);
+                if last.0 != Some(own) {
+                    let labels =
+                        || self.steps.of_stream(&columns.batch().streams()[own.0 as usize], Severity(own.1).level());
+                    last = (Some(own), self.streams.number(own, labels));
+                }
+                if let StreamLabel::Fixed(text) = &self.streams.labels[last.1][label] {
+                    keys[row - first] =
+                        if text.is_empty() { EMPTY } else { Key { source: FIXED, bits: last.1 as u64 } };
                 }
             }
-            selected.passed.push(row);
-        });
-        Ok(selected)
+        }
+        if may_lack {
+            let lacks = |key: Key| key == UNKNOWN || !self.steps.reads_only_fields() && key == EMPTY;
+            selected.undecided.extend(selected.passed.extract_if(.., |row| lacks(keys[*row - first])));
+        }
     }
 
     /// Charges the most memory that it has needed so far.
@@ -226,23 +226,46 @@ impl LabelColumns {
     }
 }
 
-impl Key {
-    /// `None` for a value that only the parser can read.
+/// The keys of one label in some records of a slice.
+struct KeyColumn<'k> {
+    keys: &'k mut [Key],
+    first: usize,
+    rows: &'k [usize],
+}
+
+impl KeyColumn<'_> {
     #[inline]
-    fn of(mark: Mark, kind: BodyKind, values: Option<AttributeColumn<'_>>, row: usize) -> Option<Key> {
-        let bits = match values.filter(|values| values.is_present(row))? {
-            AttributeColumn::Str(texts) if kind == BodyKind::Json => {
-                return (texts.value(row) == "null").then(Key::default);
-            }
-            AttributeColumn::Str(texts) if texts.value(row).is_empty() => return Some(Key::default()),
-            AttributeColumn::Str(texts) => texts.code(row) as u64,
-            AttributeColumn::Bool(flags) => flags.value(row).into(),
-            AttributeColumn::Int(numbers) => numbers.value(row).cast_unsigned(),
-            AttributeColumn::Double(numbers) => numbers.value(row).to_bits(),
-        };
-        Some(Key { source: u32::from_le_bytes([u8::try_from(mark.column).ok()?, mark.decimals, 1, 0]), bits })
+    fn fill(&mut self, key: impl Fn(usize) -> Key) {
+        self.rows.iter().for_each(|row| self.keys[row - self.first] = key(*row));
     }
 
+    /// Takes the keys from a column. False when some may be [`UNKNOWN`].
+    fn read(&mut self, mark: Mark, kind: BodyKind, values: AttributeColumn<'_>) -> bool {
+        let source = u32::from_le_bytes([mark.column.to_le_bytes()[0], mark.decimals, 1, 0]);
+        let key = |bits| Key { source, bits };
+        match values {
+            // Only damage leaves a mark without a value, and the record's entry reports it.
+            _ if values.nulls().is_some_and(|nulls| self.rows.iter().any(|row| nulls.is_null(*row))) => {
+                self.fill(|_| UNKNOWN);
+                return false;
+            }
+            AttributeColumn::Str(texts) if kind == BodyKind::Json => {
+                self.fill(|row| if texts.value(row) == "null" { EMPTY } else { UNKNOWN })
+            }
+            AttributeColumn::Str(texts) => {
+                let ends = texts.texts().value_offsets();
+                let of_code = |code: usize| if ends[code] == ends[code + 1] { EMPTY } else { key(code as u64) };
+                self.fill(|row| of_code(texts.code(row)));
+            }
+            AttributeColumn::Bool(flags) => self.fill(|row| key(flags.value(row).into())),
+            AttributeColumn::Int(numbers) => self.fill(|row| key(numbers.values()[row].cast_unsigned())),
+            AttributeColumn::Double(numbers) => self.fill(|row| key(numbers.values()[row].to_bits())),
+        }
+        kind != BodyKind::Json
+    }
+}
+
+impl Key {
     fn mark(self) -> Option<Mark> {
         let [column, decimals, ..] = self.source.to_le_bytes();
         (self.source > FIXED).then_some(Mark { column: column.into(), decimals })
@@ -266,15 +289,31 @@ impl<'a> Selected<'a> {
         Selected { undecided: matches.rows().collect(), ..Selected::default() }
     }
 
-    #[inline]
-    fn keys<'k>(&self, all: &'k [Key], label_count: usize, row: usize) -> &'k [Key] {
-        &all[(row - self.first_row) * label_count..][..label_count]
+    /// Lets all matches pass that are possible and need no entry.
+    fn of(matches: &Matches<'_>, sources: &GroupSources, column_count: usize) -> Selected<'a> {
+        let all = matches.slice.rows();
+        let mask_of =
+            |rows: &Option<BooleanBuffer>| rows.as_ref().map(|rows| matches.slice.mask(rows).and(matches.mask));
+        let list = |mask: RowBitmap| match mask.count() == all.len() {
+            true => all.clone().collect(),
+            false => mask.rows().map(|row| all.start + row).collect(),
+        };
+        let undecided = mask_of(&sources.undecided).unwrap_or(RowBitmap::EMPTY);
+        let passed = list(mask_of(&sources.possible).unwrap_or(matches.mask).and_not(undecided));
+        Selected { passed, undecided: list(undecided), first_row: all.start, values: vec![None; column_count] }
     }
 
     /// Sets the texts of some labels to those of a record.
-    fn put_texts(&self, row: usize, keys: &[Key], labels: &[usize], streams: &StreamLabels, texts: &mut [Vec<u8>]) {
+    fn put_texts(
+        &self,
+        row: usize,
+        keys: &[Vec<Key>],
+        labels: &[usize],
+        streams: &StreamLabels,
+        texts: &mut [Vec<u8>],
+    ) {
         for &label in labels {
-            let (key, text) = (keys[label], &mut texts[label]);
+            let (key, text) = (keys[label][row - self.first_row], &mut texts[label]);
             text.clear();
             if let Some((mark, values)) = key.mark().and_then(|mark| Some((mark, self.values[mark.column]?))) {
                 mark.put(&values, row, text);
@@ -293,35 +332,52 @@ fn as_text(bytes: &[u8]) -> &str {
 #[derive(Debug, Default)]
 struct Recent<T> {
     /// Each with the number of its row group.
-    results: Vec<Option<(u64, T)>>,
+    results: Vec<(u64, T)>,
     keys: Vec<Key>,
 }
 
-impl<T: Copy> Recent<T> {
-    #[inline]
-    fn get(
+impl<T: Copy + Default> Recent<T> {
+    /// The result for each record that passed. `evaluate` gets the row of a record whose keys are not recent.
+    fn map(
         &mut self,
         group: u64,
-        keys: &[Key],
+        selected: &Selected<'_>,
+        keys: &[Vec<Key>],
         labels: &[usize],
-        evaluate: impl FnOnce() -> Result<T, Stop>,
-    ) -> Result<T, Stop> {
-        if self.results.is_empty() {
-            (self.results, self.keys) = (vec![None; RECENT_SLOTS], vec![Key::default(); RECENT_SLOTS * labels.len()]);
+        evaluate: &mut dyn FnMut(usize) -> Result<T, Stop>,
+    ) -> Result<Vec<T>, Stop> {
+        // The loops over few labels are unrolled.
+        match &Vec::from_iter(labels.iter().map(|label| &keys[*label][..]))[..] {
+            &[only] => self.map_columns(group, selected, &[only], evaluate),
+            &[first, second] => self.map_columns(group, selected, &[first, second], evaluate),
+            columns => self.map_columns(group, selected, columns, evaluate),
         }
-        let own = || labels.iter().map(|label| keys[*label]);
+    }
+
+    #[inline(always)]
+    fn map_columns(
+        &mut self,
+        group: u64,
+        selected: &Selected<'_>,
+        columns: &[&[Key]],
+        evaluate: &mut dyn FnMut(usize) -> Result<T, Stop>,
+    ) -> Result<Vec<T>, Stop> {
+        self.results.resize(RECENT_SLOTS, (u64::MAX, T::default()));
+        self.keys.resize(RECENT_SLOTS * columns.len(), EMPTY);
         let mix = |hash: u64, key: Key| {
             (hash.rotate_left(26) ^ key.bits ^ u64::from(key.source) << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15)
         };
-        let slot = usize::try_from(own().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
-        let known = &mut self.keys[slot * labels.len()..][..labels.len()];
-        match self.results[slot] {
-            Some((number, result)) if number == group && own().eq(known.iter().copied()) => Ok(result),
-            _ => {
-                let result = evaluate()?;
+        let mut results = vec![T::default(); selected.passed.len()];
+        for (result, row) in results.iter_mut().zip(&selected.passed) {
+            let own = || columns.iter().map(|keys| keys[row - selected.first_row]);
+            let slot = usize::try_from(own().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
+            let known = &mut self.keys[slot * columns.len()..][..columns.len()];
+            if self.results[slot].0 != group || own().zip(&*known).any(|(key, known)| key != *known) {
+                self.results[slot] = (group, evaluate(*row)?);
                 known.iter_mut().zip(own()).for_each(|(known, key)| *known = key);
-                Ok(self.results[slot].insert((group, result)).1)
             }
+            *result = self.results[slot].1;
         }
+        Ok(results)
     }
 }

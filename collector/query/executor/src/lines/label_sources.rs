@@ -9,7 +9,7 @@ use engine::{Batch, BodyKind, Mark, ShreddedLines};
 use filter::{QueryGuard, Stop};
 use logql::{LabelSteps, StreamLabel};
 use model::{Field, Filter, Level};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
 /// A row group with more skeletons is left to entries: each costs as much as a few of those.
@@ -26,13 +26,13 @@ pub(super) type Marks = Option<Rc<[Option<Mark>]>>;
 #[derive(Debug)]
 pub(super) struct GroupSources {
     /// By the code of a skeleton.
-    pub(super) marks: Vec<Marks>,
+    marks: Vec<Marks>,
     /// For lines without fields.
-    pub(super) plain: Marks,
-    /// The distinct columns of all marks.
-    pub(super) columns: Vec<usize>,
-    /// The records with an attribute that affects a label.
-    pub(super) with_attribute: Option<BooleanBuffer>,
+    plain: Marks,
+    /// By label, the distinct marks of the lines that need no entry.
+    pub(super) distinct: Vec<Vec<Option<Mark>>>,
+    /// The records that need an entry, for their line or for an attribute that affects a label; `None` for none.
+    pub(super) undecided: Option<BooleanBuffer>,
     /// The only records that may pass the filters, where the index or a quick search can tell.
     pub(super) possible: Option<BooleanBuffer>,
 }
@@ -45,8 +45,8 @@ pub(super) struct SourceFinder {
     part: usize,
     known: HashMap<Box<str>, Marks, TextHash>,
     known_bytes: usize,
-    /// No stream has the required label.
-    is_required_parsed: bool,
+    /// By label: no stream or level affects it.
+    pub(super) are_parsed: Vec<bool>,
 }
 
 /// A value that a label must have.
@@ -79,21 +79,31 @@ impl SourceFinder {
         if std::mem::replace(&mut self.part, group.part_key()) != self.part {
             (self.known, self.known_bytes) = Default::default();
             guard.spend(batch.streams().len() * MARKS_BYTES)?;
-            self.is_required_parsed = self.required.as_ref().is_some_and(|required| {
-                let is_parsed = |stream, level| steps.of_stream(stream, level)[required.label] == StreamLabel::Parsed;
-                batch.streams().iter().all(|stream| is_parsed(stream, Some(Level::Info)))
-            });
+            self.are_parsed = vec![true; steps.labels.len()];
+            for (stream, level) in
+                batch.streams().iter().flat_map(|stream| [(stream, None), (stream, Some(Level::Info))])
+            {
+                let labels = self.are_parsed.iter_mut().zip(steps.of_stream(stream, level));
+                labels.for_each(|(is_parsed, label)| *is_parsed &= label == StreamLabel::Parsed);
+            }
         }
         let formats = lines.skeletons().texts().iter().map(Option::unwrap_or_default);
         let marks: Vec<Marks> =
             formats.map(|format| self.marks(steps, lines, format, guard)).collect::<Result<_, _>>()?;
-        let mut sources = GroupSources {
-            columns: distinct_columns(marks.iter().flatten().flat_map(|marks| marks.iter().copied())),
-            marks,
-            plain: steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into()),
-            with_attribute: with_attribute(steps, batch, guard)?,
-            possible: None,
-        };
+        let (skeletons, plain): (_, Marks) =
+            (lines.skeletons(), steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into()));
+        let used = || marks.iter().chain(skeletons.nulls().map(|_| &plain));
+        let distinct = (0..steps.labels.len()).map(|label| {
+            let distinct: BTreeSet<_> = used().flatten().map(|marks| marks[label]).collect();
+            distinct.into_iter().collect()
+        });
+        let (distinct, lacks_marks) = (distinct.collect(), used().any(Option::is_none));
+        let mut sources =
+            GroupSources { marks, plain, distinct, undecided: with_attribute(steps, batch, guard)?, possible: None };
+        if lacks_marks {
+            let unmarked = BooleanBuffer::collect_bool(batch.len(), |row| sources.marks_at(skeletons, row).is_none());
+            sources.undecided = Some(sources.undecided.iter().fold(unmarked, |all, rows| &all | rows));
+        }
         sources.possible = self.possible(&sources, lines, batch.len());
         Ok(Some(sources))
     }
@@ -119,20 +129,16 @@ impl SourceFinder {
     }
 
     fn possible(&self, sources: &GroupSources, lines: ShreddedLines<'_>, records: usize) -> Option<BooleanBuffer> {
-        let Required { label, value, word_keys } = self.required.as_ref().filter(|_| self.is_required_parsed)?;
-        let mut possible = sources.with_attribute.clone().unwrap_or_else(|| BooleanBuffer::new_unset(records));
-        for column in distinct_columns(sources.marks.iter().flatten().map(|marks| marks[*label])) {
+        let Required { label, value, word_keys } =
+            self.required.as_ref().filter(|required| self.are_parsed[required.label])?;
+        let mut possible = sources.undecided.clone().unwrap_or_else(|| BooleanBuffer::new_unset(records));
+        for &Mark { column, .. } in sources.distinct[*label].iter().flatten() {
             if lines.keys()[column].kind != BodyKind::Str {
                 return None;
             }
             if lines.may_hold_words(column, word_keys) {
                 possible = &possible | &lines.equal_to(column, std::slice::from_ref(value))?;
             }
-        }
-        let skeletons = lines.skeletons();
-        if sources.marks.iter().any(Option::is_none) || sources.plain.is_none() && skeletons.nulls().is_some() {
-            possible =
-                &possible | &BooleanBuffer::collect_bool(records, |row| sources.marks_at(skeletons, row).is_none());
         }
         Some(possible)
     }
@@ -165,13 +171,6 @@ fn marks_of(steps: &LabelSteps, lines: ShreddedLines<'_>, format: &str, guard: &
         }
     }
     Ok(Some(marks))
-}
-
-fn distinct_columns(marks: impl Iterator<Item = Option<Mark>>) -> Vec<usize> {
-    let mut columns: Vec<usize> = marks.flatten().map(|mark| mark.column).collect();
-    columns.sort_unstable();
-    columns.dedup();
-    columns
 }
 
 /// `None` when no record has an attribute that affects a label.

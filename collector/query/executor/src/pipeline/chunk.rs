@@ -1,20 +1,22 @@
 //! The input of `stats`, `top` and `sort | limit`: some rows, with a [`Column`] for each field that the pipe reads.
 //!
-//! Columns borrow from the batch where they can, also after a `parse`. All other rows are read through a [`View`] and
-//! collected in a [`RowBuffer`], so each operator has one implementation.
+//! Columns borrow from the batch where they can, also after a `parse` and its `where`. All other rows are read through a
+//! [`View`] and collected in a [`RowBuffer`], so each operator has one implementation.
 //!
 //! Start at [`ChunkReader::read`].
 
 use super::cell::{Cell, CellRef};
-use super::column::{Column, pick};
+use super::column::{Classes, Column, pick};
+use super::parse::Parse;
 use super::step::{RowStep, run_all};
 use super::view::{View, WORK_PER_VALUE, provides};
 use crate::limits::ROW_BUFFER_BYTES;
 use basics::Timestamp;
 use filter::limits::SLICE_RECORDS;
-use filter::{QueryGuard, Stop};
+use filter::{QueryGuard, RowFilter, Stop};
 use model::Field;
 use record_store::RecordColumns;
+use std::sync::Arc;
 
 /// At most [`SLICE_RECORDS`] rows in columns.
 #[derive(Debug)]
@@ -63,6 +65,21 @@ impl<'a> Chunk<'a> {
         &self.columns.iter().find(|(own, _)| *own == field).expect("a pipe lists the fields that it reads").1
     }
 
+    /// The rows that pass a filter on its columns, which is evaluated once for each class of them.
+    fn rows_passing(&self, filter: &RowFilter, guard: &QueryGuard) -> Result<Vec<usize>, Stop> {
+        let classes = Classes::of_columns(self.columns.iter().map(|(_, column)| column), self.rows.len());
+        let (mut view, mut passes) = (View::nothing(), Vec::with_capacity(classes.firsts.len()));
+        view.made.extend(self.columns.iter().map(|(field, _)| (Arc::new((*field).clone()), Cell::Missing)));
+        for (_, row) in classes.firsts {
+            view.made
+                .iter_mut()
+                .zip(&self.columns)
+                .for_each(|((_, cell), (_, column))| *cell = column.cell(row).to_cell());
+            passes.push(filter.matches(&view, guard)?);
+        }
+        Ok(self.rows.iter().zip(classes.numbers).filter(|(_, class)| passes[*class]).map(|(row, _)| *row).collect())
+    }
+
     /// Removes the rows that have an unread value, and returns them.
     fn take_unread(&mut self) -> Vec<usize> {
         let columns = self.columns.iter().map(|(_, column)| column);
@@ -92,8 +109,9 @@ impl<'a> ChunkReader<'a> {
         let sink: Sink<'_> = &mut |chunk| {
             if chunk.rows.is_empty() || columns.batch().damage().is_some() { Ok(()) } else { sink(chunk) }
         };
-        if let Some(mut chunk) = self.borrow(columns, &rows, guard)? {
-            rows = chunk.take_unread();
+        let mut unread = Vec::new();
+        if let Some(mut chunk) = self.borrow(columns, rows.clone(), &mut unread, guard)? {
+            rows = [unread, chunk.take_unread()].concat();
             sink(chunk)?;
         }
         let mut buffer = RowBuffer::new(self.fields);
@@ -106,22 +124,36 @@ impl<'a> ChunkReader<'a> {
         buffer.flush(sink)
     }
 
-    /// `None` if a step needs single rows.
+    /// `None` if a step needs single rows. Rows that a filter cannot decide go to `unread`.
     fn borrow(
         &self,
         columns: RecordColumns<'a>,
-        rows: &[usize],
+        mut rows: Vec<usize>,
+        unread: &mut Vec<usize>,
         guard: &QueryGuard,
     ) -> Result<Option<Chunk<'a>>, Stop> {
         let parsed = match self.steps {
             [] => Vec::new(),
-            [RowStep::Parse(parse)] => match parse.run_on_columns(columns, rows, self.fields, guard)? {
-                Some(parsed) => parsed,
-                None => return Ok(None),
-            },
+            [RowStep::Parse(parse), filters @ ..] => {
+                for step in filters {
+                    let RowStep::Where(filter, reads) = step else { return Ok(None) };
+                    let Some(fields) = reads.only_attributes() else { return Ok(None) };
+                    let Some(mut chunk) = parsed_attributes(parse, fields, columns, rows, guard)? else {
+                        return Ok(None);
+                    };
+                    unread.extend(chunk.take_unread());
+                    rows = chunk.rows_passing(filter, guard)?;
+                    if rows.is_empty() {
+                        return Ok(Some(Chunk::new(rows)));
+                    }
+                }
+                let Some(parsed) = parse.run_on_columns(columns, &rows, self.fields, guard)? else { return Ok(None) };
+                parsed
+            }
             _ => return Ok(None),
         };
-        let mut chunk = Chunk::new(rows.to_vec());
+        let mut chunk = Chunk::new(rows);
+        let rows = &chunk.rows;
         for field in self.fields {
             let stored = |rows: &[usize]| Column::stored(columns, field, rows);
             let column = match parsed.iter().find(|(made, _)| provides(made, field)) {
@@ -133,6 +165,28 @@ impl<'a> ChunkReader<'a> {
         }
         Ok(Some(chunk))
     }
+}
+
+/// Columns of parsed attributes for a filter. A stored attribute is left unread, since a filter tests all of its values.
+fn parsed_attributes<'a>(
+    parse: &'a Parse,
+    fields: &'a [Field],
+    columns: RecordColumns<'a>,
+    rows: Vec<usize>,
+    guard: &QueryGuard,
+) -> Result<Option<Chunk<'a>>, Stop> {
+    let Some(parsed) = parse.run_on_columns(columns, &rows, fields, guard)? else { return Ok(None) };
+    let mut chunk = Chunk::new(rows);
+    for field in fields {
+        let Some((_, made)) = parsed.iter().find(|(made, _)| *made == field) else { return Ok(None) };
+        let column = made.clone().or(&chunk.rows, |rows| {
+            let mut stored = Column::stored(columns, field, rows);
+            stored.values.iter_mut().for_each(|value| *value = value.filter(|cell| matches!(cell, CellRef::Missing)));
+            stored
+        });
+        chunk.columns.push((field, column));
+    }
+    Ok(Some(chunk))
 }
 
 impl<'a> RowBuffer<'a> {

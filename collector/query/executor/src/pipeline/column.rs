@@ -51,6 +51,16 @@ impl Classes {
         }
         Classes { numbers, firsts }
     }
+
+    /// Classes of rows that have the same entry in each column.
+    pub(super) fn of_columns<'c>(columns: impl Iterator<Item = &'c Column<'c>>, row_count: usize) -> Classes {
+        let mut classes = Classes { numbers: vec![0; row_count], firsts: vec![(0, 0); row_count.min(1)] };
+        for column in columns.filter(|column| column.values.len() > 1) {
+            let pairs = classes.numbers.iter().zip(&column.indexes);
+            classes = Classes::of(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
+        }
+        classes
+    }
 }
 
 impl<'a> Column<'a> {

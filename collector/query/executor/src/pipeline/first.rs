@@ -10,7 +10,7 @@ use super::sort::{by_key, by_keys, bytes_of};
 use crate::newest::FoundRecord;
 use crate::scan::{Held, Matches};
 use basics::{Reservation, try_sort_unstable_by};
-use filter::{QueryGuard, Stop};
+use filter::{Number, QueryGuard, Stop};
 use model::{Field, SortKey};
 use parking_lot::Mutex;
 use std::cmp::{Ordering, Reverse};
@@ -165,7 +165,21 @@ fn not_after(key: &SortKey, column: &Column<'_>, bound: &CellRef<'_>) -> Vec<boo
         CellRef::Duration(bound) => cells
             .map(|cell| if let CellRef::Duration(own) = cell { own.cmp(&bound) != after } else { by_rank(cell) })
             .collect(),
-        _ => cells.map(by_rank).collect(),
+        _ => {
+            let bound = number_of(bound).filter(|_| key.field != Field::Level);
+            let order = |cell| bound?.compare(number_of(cell)?).map(Ordering::reverse);
+            cells.map(|cell| order(cell) != Some(after) && by_rank(cell)).collect()
+        }
+    }
+}
+
+#[inline(always)]
+fn number_of(cell: &CellRef<'_>) -> Option<Number> {
+    match *cell {
+        CellRef::Int(number) => Some(Number::Int(number)),
+        CellRef::Double(number) => Some(Number::Double(number)),
+        CellRef::Str(text) => Number::parse(text),
+        _ => None,
     }
 }
 

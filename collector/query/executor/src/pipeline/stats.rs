@@ -129,11 +129,7 @@ impl Stats {
             StatGroup::TimeBucket(step) => Cow::Owned(buckets_of(chunk.column(&Field::Time), *step)),
         });
         let columns: Vec<_> = columns.collect();
-        let mut classes = Classes { numbers: vec![0; chunk.rows.len()], firsts: vec![(0, 0)] };
-        for column in columns.iter().filter(|column| column.values.len() > 1) {
-            let pairs = classes.numbers.iter().zip(&column.indexes);
-            classes = Classes::of(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
-        }
+        let classes = Classes::of_columns(columns.iter().map(|column| &**column), chunk.rows.len());
         let mut by_class = Vec::with_capacity(classes.firsts.len());
         let cells = |row| columns.iter().map(move |column| column.cell(row));
         let mut result = in_batches(classes.firsts.iter().map(|(_, row)| *row), cells, |keys| {

@@ -111,6 +111,12 @@ impl Reads {
         self.fields.extend(fields);
     }
 
+    /// The fields, if all of them are attributes.
+    pub(super) fn only_attributes(&self) -> Option<&[Field]> {
+        let are_attributes = !self.has_anywhere && self.fields.iter().all(|field| matches!(field, Field::Attribute(_)));
+        are_attributes.then_some(&self.fields)
+    }
+
     pub(crate) fn add_position(&mut self) {
         self.has_position = true;
     }

@@ -50,7 +50,7 @@ pub(super) struct ReadPlan<'s> {
     has_passed_over: bool,
     /// The frontier must be exact.
     is_ordered: bool,
-    /// The filter requires words that few records have.
+    /// The filter requires words or values that few records have.
     is_rare: bool,
 }
 
@@ -205,7 +205,7 @@ impl<'s> ReadPlan<'s> {
             Unread { newest, source, start: 0, end: group.records(), is_closed: true }
         });
         let unread = in_memory.chain(stored).collect();
-        let is_rare = !compiled.required_keys().is_empty();
+        let is_rare = compiled.is_selective();
         ReadPlan { sources, compiled, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
     }
 
@@ -316,7 +316,16 @@ impl<'s> ReadPlan<'s> {
         for start in (0..unread.end).step_by(self.slice_records) {
             let end = unread.end.min(start + self.slice_records);
             let candidates = self.candidates(batch, start..end);
-            if let Some(newest) = candidates.rows().map(|row| position(start + row)).max() {
+            // Comparing times first is several times as fast as comparing positions.
+            let mut newest: Option<RecordPosition> = None;
+            let (times, mut latest) = (&batch.times()[start..end], i64::MIN);
+            candidates.for_each_row(|row| latest = latest.max(times[row]));
+            candidates.for_each_row(|row| {
+                if times[row] == latest {
+                    newest = newest.max(Some(position(start + row)));
+                }
+            });
+            if let Some(newest) = newest {
                 self.unread.push(Unread { newest, source: unread.source, start, end, is_closed: false });
             }
         }

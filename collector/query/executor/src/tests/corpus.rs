@@ -25,7 +25,7 @@ fn any_text_finds_what_the_reference_finds() {
 
 /// The parts of the samples, each as one input.
 fn sample_seeds() -> Vec<(String, Vec<u8>)> {
-    let samples = [("part-2", "sample_2")];
+    let samples = [("part-2", "sample_2"), ("part-3", "sample_3")];
     samples.iter().flat_map(|(sample, name)| seeds_of(sample, name)).collect()
 }
 

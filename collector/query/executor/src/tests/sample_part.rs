@@ -1,7 +1,7 @@
 //! A store in the present formats of parts and index, so that they do not change unnoticed.
 //!
-//! The sample is in tests/formats/part-2: the store's directory as it was written, and `answers.txt` with its results. `UPDATE_EXPECT=1`
-//! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; this one stays
+//! The samples are in tests/formats/part-N: the store's directory as it was written, and `answers.txt` with its results. `UPDATE_EXPECT=1`
+//! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; older ones stay
 //! unchanged.
 
 use super::fixture::{NOW, TENANT, patient_guard, request_of};
@@ -49,7 +49,7 @@ const QUERIES: [&str; 22] = [
 ];
 
 /// The samples, and the version of the index in each.
-const SAMPLES: [(&str, u8); 1] = [("part-2", 2)];
+const SAMPLES: [(&str, u8); 2] = [("part-2", 2), ("part-3", 2)];
 
 fn folder(sample: &str) -> PathBuf {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats")).join(sample)
@@ -77,10 +77,15 @@ fn sample_record(number: i64, day_before: bool) -> Record {
         ..Stream::default()
     };
     let body = match number % 8 {
+        3 => text(format!(
+            r#"{{"level":"info","at":"{}","span":"{}","share":0.{number}0,"ok":true,"list":[{number}],"k{number}":1}}"#,
+            Timestamp(NOW.0 + number / 2 * 1_000_001),
+            format!("{:02x}", byte + 1).repeat(8)
+        )),
+        7 if number % 3 == 0 => text("disk full"),
         0 => text(format!("request {number} to /api/v1/carts took {} ms", number * 7 % 90)),
         1 => text(format!("timeout after {number} ms on node-{}", number % 7)),
         2 => text(format!(r#"{{"level":"warn","took":{number},"user":"u{}"}}"#, number % 5)),
-        3 => text("disk full"),
         4 => text(format!("로그검색이 {number} 10.0.0.7")),
         5 => text(format!("level=info took={number} path=/healthz")),
         6 => Value::Map(vec![("kind".into(), text("map")), ("n".into(), Value::Int(number))]),

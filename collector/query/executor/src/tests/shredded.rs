@@ -20,6 +20,7 @@ const VALUES: &[&str] = &[
     "5.0",
     "1.50",
     "0.30000000000000004",
+    "0.10000000000000001",
     "1e3",
     "true",
     "null",
@@ -78,11 +79,11 @@ pub(crate) fn shredded_dataset() -> impl Strategy<Value = Dataset> {
     })
 }
 
-/// Any operator on a field of the body, or on the message.
+/// Any operator on a field of the body, on the message, or on the whole line.
 fn body_filter() -> impl Strategy<Value = Filter> {
     let path = prop_oneof![select(KEYS), select(&["a.b.b", "a.a", "b.a", "a.0", "a.1.b", "x", "a.b.c", "$y"][..])];
     let path = path.prop_map(|path| Field::BodyPath(BodyPath::new(path).unwrap()));
-    let field = prop_oneof![4 => path, 1 => Just(Field::Record(RecordField::Message))];
+    let field = prop_oneof![4 => path, 1 => Just(Field::Record(RecordField::Message)), 2 => Just(Field::Body)];
     let known = (select(VALUES), any::<bool>()).prop_map(|(value, is_whole)| {
         let text: Box<str> = model::json::unescaped(value.trim_matches('"')).into();
         match is_whole || text.is_empty() {

@@ -39,3 +39,10 @@ fn only_a_text_that_is_a_number_in_full_is_one() {
         assert_eq!(Number::parse(text), None, "{text}");
     }
 }
+
+proptest::proptest! {
+    #[test]
+    fn a_text_reads_as_the_same_number_as_in_a_query(text in "-?[0-9]{0,9}[.]?[0-9]{0,9}[.e]?") {
+        proptest::prop_assert_eq!(Number::parse(&text), Literal::number(&text).as_ref().and_then(Number::of));
+    }
+}

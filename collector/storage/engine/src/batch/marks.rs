@@ -11,7 +11,7 @@ use crate::shred::{BodyKind, Placeholder, Skeleton};
 const START: char = '\u{e000}';
 
 /// Stands for the values of a column in the lines of one skeleton.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
     /// The number of the column.
     pub column: usize,

@@ -9,7 +9,9 @@ use super::{Batch, Columns, Stored};
 use crate::attributes::{AttributeColumn, Strings, downcast};
 use crate::layout::COMMON_COLUMNS;
 use crate::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
-use crate::shred::{BodyKey, BodyKind, Placeholder, Referenced, Skeleton, Spelling, is_reference, put_double};
+use crate::shred::{
+    BodyKey, BodyKind, Placeholder, Referenced, Skeleton, Spelling, is_reference, may_spell, put_double,
+};
 use arrow_array::builder::StringBuilder;
 use arrow_array::cast::AsArray;
 use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray, new_null_array};
@@ -17,7 +19,6 @@ use arrow_buffer::{BooleanBuffer, NullBuffer, OffsetBuffer};
 use arrow_schema::DataType;
 use model::json;
 use parking_lot::Mutex;
-use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 /// What was loaded of a row group's shredded lines.
@@ -124,6 +125,35 @@ impl<'a> ShreddedLines<'a> {
         is_possible.then(|| group.equal_in(group.body_root(column), texts))?
     }
 
+    /// Calls `each` with the records whose number or bool in a column may be spelled with this lower-case piece.
+    pub fn scalars_with(self, column: usize, piece: &str, each: &mut dyn FnMut(usize)) {
+        let is_numeric = |points_max: usize| {
+            let mut runs = piece.strip_prefix('-').unwrap_or(piece).splitn(points_max + 1, '.');
+            runs.all(|run| run.bytes().all(|byte| byte.is_ascii_digit()))
+        };
+        let is_possible = match self.keys()[column].kind {
+            BodyKind::Bool => "true false".contains(piece),
+            BodyKind::Int => is_numeric(0),
+            BodyKind::Double => is_numeric(1),
+            BodyKind::Str | BodyKind::Json => false,
+        };
+        if is_possible {
+            let (values, mut text) = (self.written(column), Vec::new());
+            (0..self.batch.len())
+                .filter(|row| values.is_present(*row) && may_spell(&values, *row, piece, &mut text))
+                .for_each(each);
+        }
+    }
+
+    /// The bodies of some records. They are not cached.
+    pub fn render(self, rows: impl ExactSizeIterator<Item = usize>) -> StringArray {
+        let (mut renderer, skeletons) = (Renderer::new(self), self.skeletons());
+        self.texts(rows, None, |row, out| match skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
+            true => renderer.put(row, out, |_| true),
+            false => out.extend_from_slice(self.kept(row).as_bytes()),
+        })
+    }
+
     /// The body of one record. Lines are rendered only if this one is shredded.
     pub fn line(self, row: usize) -> &'a str {
         match self.is_shredded(row) {
@@ -161,7 +191,7 @@ impl<'a> ShreddedLines<'a> {
     }
 
     /// True when one of these records is shredded.
-    pub(super) fn has_any(self, mut rows: Range<usize>) -> bool {
+    pub fn has_any(self, mut rows: impl Iterator<Item = usize>) -> bool {
         let skeletons = self.skeletons();
         rows.any(|row| skeletons.is_valid(row) && !skeletons.value(row).is_empty())
     }
@@ -173,15 +203,6 @@ impl<'a> ShreddedLines<'a> {
         self.shreds.pages[number].get_or_init(|| match self.stored.columns[self.shreds.body].get() {
             Some(all) => all.as_string().slice(start, rows.len()),
             None => self.render(rows),
-        })
-    }
-
-    /// The bodies of these records.
-    pub(super) fn render(self, rows: Range<usize>) -> StringArray {
-        let (mut renderer, skeletons) = (Renderer::new(self), self.skeletons());
-        self.texts(rows, None, |row, out| match skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
-            true => renderer.put(row, out, |_| true),
-            false => out.extend_from_slice(self.kept(row).as_bytes()),
         })
     }
 
@@ -197,7 +218,7 @@ impl<'a> ShreddedLines<'a> {
     }
 
     /// The values of a column as the lines have them.
-    fn written(self, column: usize) -> AttributeColumn<'a> {
+    pub fn written(self, column: usize) -> AttributeColumn<'a> {
         let values = self.written_array(column);
         match self.keys()[column].kind {
             BodyKind::Str | BodyKind::Json => AttributeColumn::Str(Strings::of(values)),
@@ -233,17 +254,17 @@ impl<'a> ShreddedLines<'a> {
     /// The texts that `put` writes for these records.
     fn texts(
         self,
-        rows: Range<usize>,
+        rows: impl ExactSizeIterator<Item = usize>,
         nulls: Option<NullBuffer>,
         mut put: impl FnMut(usize, &mut Vec<u8>),
     ) -> StringArray {
-        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(rows.len() + 1));
+        let (count, mut bytes, mut ends) = (rows.len(), Vec::new(), Vec::with_capacity(rows.len() + 1));
         ends.push(0);
-        for row in rows.clone() {
+        for row in rows {
             put(row, &mut bytes);
             let Ok(end) = i32::try_from(bytes.len()) else {
                 self.note_malformed("the lines of a row group are too long");
-                return StringArray::new_null(rows.len());
+                return StringArray::new_null(count);
             };
             ends.push(end);
         }
@@ -323,7 +344,7 @@ pub(super) fn put_blank(key: &BodyKey, out: &mut Vec<u8>) {
     }
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn put_value(values: &AttributeColumn<'_>, row: usize, decimals: u8, out: &mut Vec<u8>) {
     match values {
         AttributeColumn::Str(texts) => out.extend_from_slice(texts.value(row).as_bytes()),

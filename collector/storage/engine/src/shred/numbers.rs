@@ -3,6 +3,7 @@
 //! A double tells all decimals of up to 15 digits apart, and dividing such digits by a power of ten up to 10^22 rounds
 //! correctly (Clinger, "How to read floating point numbers accurately"). Longer numbers take the standard library's way.
 
+use crate::attributes::AttributeColumn;
 use std::io::Write;
 
 const DIGITS_END: f64 = 1e15;
@@ -36,7 +37,12 @@ pub(super) fn read_double(text: &str) -> Option<(f64, u8)> {
         let number = text.parse().ok().filter(|_| digits < LONG_DIGITS_END)?;
         let mut spelled = Vec::with_capacity(text.len());
         put_double(number, decimals, &mut spelled);
-        return (spelled == text.as_bytes()).then_some((number, decimals));
+        let mut short = Vec::new();
+        put_double(number, 0, &mut short);
+        // `may_spell` relies on this. It rules out 0.10000000000000001, which is the double 0.1.
+        let only_adds_zeros = !short.contains(&b'.')
+            || spelled.strip_prefix(&short[..]).is_some_and(|rest| rest.iter().all(|digit| *digit == b'0'));
+        return (spelled == text.as_bytes() && only_adds_zeros).then_some((number, decimals));
     }
     let magnitude = digits / power;
     let is_shortest = decimals == 1 || !text.ends_with('0') && magnitude >= SHORTEST_MIN;
@@ -63,4 +69,22 @@ pub(crate) fn put_double(number: f64, decimals: u8, out: &mut Vec<u8>) {
         (text[start], digits) = if start == point { (b'.', digits) } else { (b'0' + (digits % 10) as u8, digits / 10) };
     }
     out.extend_from_slice(&text[start - usize::from(number < 0.0)..]);
+}
+
+/// False when no spelling of a record's number holds `piece`. `text` is a buffer.
+#[inline]
+pub(crate) fn may_spell(values: &AttributeColumn<'_>, row: usize, piece: &str, text: &mut Vec<u8>) -> bool {
+    let holds = |text: &[u8], piece: &str| {
+        piece.is_empty() || text.windows(piece.len()).any(|own| own.iter().copied().eq(piece.bytes()))
+    };
+    match values {
+        AttributeColumn::Int(numbers) => holds(itoa::Buffer::new().format(numbers.value(row)).as_bytes(), piece),
+        AttributeColumn::Double(numbers) => {
+            text.clear();
+            put_double(numbers.value(row), 0, text);
+            // A long number has no shortest spelling here, and any other may be followed by zeros.
+            !text.contains(&b'.') || holds(text, piece.trim_end_matches('0'))
+        }
+        AttributeColumn::Str(_) | AttributeColumn::Bool(_) => true,
+    }
 }

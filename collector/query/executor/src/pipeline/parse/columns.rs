@@ -9,6 +9,7 @@ use super::super::view::View;
 use super::{How, Parse};
 use engine::{BodyKind, ShreddedLines};
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
+use model::limits::BODY_PATH_NAMES_MAX;
 use model::{Field, Filter, InterruptibleRegex, TextTarget, Value, ValueKind};
 use record_store::RecordColumns;
 use std::sync::Arc;
@@ -27,9 +28,14 @@ impl Parse {
     ) -> Result<Option<Parsed<'a>>, Stop> {
         let has_no_maps =
             || columns.body_kinds().is_none_or(|kinds| rows.iter().all(|row| kinds[*row] != ValueKind::Map as u8));
+        // The deepest objects of a line are not shredded.
+        let is_too_deep =
+            |field: &Field| matches!(field, Field::Attribute(name) if name.matches('.').count() >= BODY_PATH_NAMES_MAX);
         match (&self.how, columns.batch().shredded()) {
             (How::Regex(regex, named), _) => self.by_regex(regex, named, columns, rows, guard).map(Some),
-            (How::Json | How::Logfmt, Some(lines)) if self.from == Field::Body && has_no_maps() => {
+            (How::Json | How::Logfmt, Some(lines))
+                if self.from == Field::Body && has_no_maps() && !wanted.iter().any(is_too_deep) =>
+            {
                 self.by_skeleton(lines, rows, wanted, guard).map(Some)
             }
             (How::Json | How::Logfmt, _) => Ok(None),

@@ -11,9 +11,9 @@ use record_store::{NewRecords, RecordStore, Snapshot};
 use testkit::generate;
 use testkit::spans::{failed, span, span_batch_of};
 
-/// Groups, counts and sorts by two fields, after an optional `parse`.
+/// Groups, counts and sorts by two fields, after some steps.
 #[track_caller]
-fn check(snapshot: &Snapshot, parse: Option<Pipe>, [first, second]: [Field; 2], slice_records: usize) {
+fn check(snapshot: &Snapshot, parse: Vec<Pipe>, [first, second]: [Field; 2], slice_records: usize) {
     let sort = |fields: [&Field; 2]| {
         Pipe::Sort(fields.map(|field| SortKey { field: field.clone(), is_descending: *field == first }).into())
     };
@@ -49,10 +49,14 @@ fn field() -> impl Strategy<Value = Field> {
     ]
 }
 
-fn parse() -> impl Strategy<Value = Pipe> {
+/// A `parse`, perhaps followed by filters.
+fn parse() -> impl Strategy<Value = Vec<Pipe>> {
     let regex = generate::regex().prop_map(|regex| ParseSyntax::Regex(format!("(?P<a>{regex})(?P<code>.)?").into()));
     let syntax = prop_oneof![regex, Just(ParseSyntax::Json), Just(ParseSyntax::Logfmt)];
-    (syntax, proptest::option::weighted(0.2, field())).prop_map(|(syntax, from)| Pipe::Parse { syntax, from })
+    let filter = select(&["a>=5", "a:*", "NOT code:*", "a=u7 OR b<2", "code:5", "NOT a.b=5", "level:warn"][..]);
+    let filters = vec(filter.prop_map(|filter| Pipe::Where(search_lang::parse(filter, NOW).unwrap())), 0..3);
+    (syntax, proptest::option::weighted(0.2, field()), filters)
+        .prop_map(|(syntax, from, filters)| [vec![Pipe::Parse { syntax, from }], filters].concat())
 }
 
 proptest! {
@@ -63,7 +67,7 @@ proptest! {
         dataset in prop_oneof![dataset(), shredded_dataset()], slice_records in 1..12usize,
         queries in vec((proptest::option::of(parse()), [field(), field()]), 4),
     ) {
-        queries.into_iter().for_each(|(parse, fields)| check(&dataset.snapshot, parse, fields, slice_records));
+        queries.into_iter().for_each(|(parse, fields)| check(&dataset.snapshot, parse.unwrap_or_default(), fields, slice_records));
     }
 }
 
@@ -79,7 +83,7 @@ fn fields_of_spans_are_the_same_in_columns() {
     let own = RecordField::of(Signal::Spans).iter().copied().map(Field::Record);
     let fields: Vec<Field> = own.chain([Field::TraceId, Field::SpanId, Field::Level]).collect();
     for (first, second) in fields.iter().zip(fields.iter().cycle().skip(1)) {
-        check(&store.snapshot(TENANT), None, [first.clone(), second.clone()], 16);
+        check(&store.snapshot(TENANT), Vec::new(), [first.clone(), second.clone()], 16);
     }
 }
 
@@ -90,7 +94,7 @@ fn pipes_on_shredded_fields_read_no_lines() {
     for query in [
         "| stats p99(body.took) by body.user",
         "| top 3 message",
-        "| parse json | stats sum(took) by user",
+        "| parse json | where took>=0 | stats sum(took) by user",
         "| sort by body.took | limit 2 | fields body.user",
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();

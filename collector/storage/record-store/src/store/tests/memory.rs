@@ -13,6 +13,8 @@ struct Workload {
     /// Words in each message that occur nowhere else.
     ids: usize,
     attributes: usize,
+    /// How many keys the fields of JSON lines are drawn from; 0 for plain lines.
+    keys: u64,
     /// Whether all parts cover the same time.
     is_overlapping: bool,
 }
@@ -21,13 +23,18 @@ fn request(workload: Workload, position: u64, first_time: i64, chance: &mut Chan
     let stream = Arc::new(Stream::default());
     let records = (0..1_000).map(|number| {
         let ids: String = (0..workload.ids).map(|_| format!(" {:012x}", chance.number() >> 16)).collect();
+        let mut message = format!("order was handed to the carrier{ids}");
+        if workload.keys > 0 {
+            let field =
+                |number| format!(r#","k{number}_{}":{}"#, chance.number() % (workload.keys / 8), chance.number() % 999);
+            message = format!(r#"{{"msg":"{message}"{}}}"#, (0..8).map(field).collect::<String>());
+        }
         let attribute = |key: usize| match key % 3 {
             0 => Value::Str(format!("user-{}", chance.number() % 100_000).into()),
             1 => Value::Int((chance.number() % 500).cast_signed()),
             _ => Value::Str(format!("/api/route/{}", chance.number() % 20).into()),
         };
         let attributes = (0..).map(|key| format!("key{key}").into()).zip((0..workload.attributes).map(attribute));
-        let message = format!("order was handed to the carrier{ids}");
         Record { attributes: attributes.collect(), stream: stream.clone(), ..record(first_time + number, &message) }
     });
     new_logs(position, log_batch_of(&records.collect::<Vec<_>>()))
@@ -72,16 +79,31 @@ mod suite_proofs {
 
     #[test]
     fn typical_records_in_time_order_take_about_what_is_reserved() {
-        check(Workload { ids: 1, attributes: 6, is_overlapping: false });
+        check(Workload { ids: 1, attributes: 6, keys: 0, is_overlapping: false });
     }
 
     #[test]
     fn short_records_of_one_time_take_about_what_is_reserved() {
-        check(Workload { ids: 0, attributes: 0, is_overlapping: true });
+        check(Workload { ids: 0, attributes: 0, keys: 0, is_overlapping: true });
+    }
+
+    #[test]
+    fn json_lines_with_the_same_keys_take_about_what_is_reserved() {
+        check(Workload { ids: 1, attributes: 0, keys: 8, is_overlapping: true });
+    }
+
+    #[test]
+    fn json_lines_with_sparse_columns_take_about_what_is_reserved() {
+        check(Workload { ids: 1, attributes: 0, keys: 120, is_overlapping: true });
+    }
+
+    #[test]
+    fn json_lines_with_a_million_keys_take_about_what_is_reserved() {
+        check(Workload { ids: 1, attributes: 0, keys: 1_000_000, is_overlapping: true });
     }
 
     #[test]
     fn records_full_of_ids_take_about_what_is_reserved() {
-        check(Workload { ids: 40, attributes: 3, is_overlapping: true });
+        check(Workload { ids: 40, attributes: 3, keys: 0, is_overlapping: true });
     }
 }
