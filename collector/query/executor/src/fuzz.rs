@@ -15,8 +15,10 @@ const TENANT: TenantId = TenantId(16);
 const NOW: Timestamp = Timestamp(1_795_516_200_000_000_000);
 const MEMORY_BYTES: u64 = 64 << 20;
 /// Queries for a fuzzed part; each reads something different from it.
-const QUERIES: [&str; 6] = [
+const QUERIES: [&str; 8] = [
     "",
+    "body.list:11 OR body.k19=1 OR message:full OR 0.110",
+    "| parse json | stats count_distinct(body.at), sum(share) by ok",
     "timeout NOT node-3",
     "user:x OR trace_id:05050505050505050505050505050505",
     "*imeo* body.took>3 level>=warn",

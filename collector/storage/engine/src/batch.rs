@@ -131,10 +131,10 @@ const KEY_PLACES: usize = 8;
 
 impl Stored {
     fn load(&self, index: usize, batch: &Batch) -> Result<ArrayRef, PartError> {
-        if let Some(lines) =
-            batch.shredded().filter(|lines| lines.shreds.body == index && lines.has_any(0..batch.len()))
-        {
-            return Ok(Arc::new(lines.render(0..batch.len())));
+        if let Some(lines) = batch.shredded().filter(|lines| {
+            lines.shreds.body == index && (0..lines.keys().len()).any(|column| lines.has_values(column))
+        }) {
+            return Ok(Arc::new(lines.render_all()));
         }
         let typed = index.checked_sub(batch.attribute_layout.first_typed);
         let distinct = typed.and_then(|number| self.distinct.get(number)?.get()?.as_ref());

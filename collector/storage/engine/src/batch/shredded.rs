@@ -206,15 +206,31 @@ impl<'a> ShreddedLines<'a> {
         })
     }
 
+    /// All bodies. The columns are released afterwards, since a merge holds many row groups.
+    pub(super) fn render_all(self) -> StringArray {
+        let shreds = Shreds::of(&self.stored.group).expect("it has skeletons");
+        let lines = ShreddedLines { shreds: &shreds, ..self };
+        // Otherwise the batch would keep the pages of the stored bodies.
+        lines.all_kept();
+        lines.render(0..self.batch.len())
+    }
+
     /// The body of a record that is not shredded.
     pub(super) fn kept(self, row: usize) -> &'a str {
+        if let Some(all) = self.stored.columns[self.shreds.body].get() {
+            return all.as_string::<i32>().value(row);
+        }
         let pages = self.stored.text_pages.as_ref().filter(|_| self.shreds.kept.get().is_none());
         // Reading the whole column reports an error.
         if let Some(Ok(Some((texts, first)))) = pages.map(|pages| pages.page_of(&(row..row + 1))) {
             return texts.value(row - first);
         }
+        self.all_kept().value(row)
+    }
+
+    fn all_kept(self) -> Strings<'a> {
         let root = self.stored.group.file_layout().of_batch_column(self.shreds.body);
-        Strings::of(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8))).value(row)
+        Strings::of(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
     }
 
     /// The values of a column as the lines have them.

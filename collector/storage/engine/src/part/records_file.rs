@@ -14,7 +14,8 @@ use crate::part::open::Ranges;
 use crate::part::pack::form::Choice;
 use crate::part::pack::{ColumnPacker, is_packed_by_hand, null_count};
 use crate::part::thrift::list_in_struct;
-use arrow_array::ArrayRef;
+use arrow_array::{ArrayRef, UInt32Array, new_null_array};
+use arrow_buffer::NullBuffer;
 use arrow_schema::{FieldRef, Schema, SchemaRef};
 use basics::{Disk, DiskFile, OpenMode};
 use bytes::Bytes;
@@ -44,6 +45,8 @@ pub struct FileFacts {
 pub(crate) enum Column {
     /// To be packed.
     New(ArrayRef),
+    /// Values of a type that is packed by hand, and the records that have one. Nulls take memory only while it is packed.
+    Sparse(ArrayRef, NullBuffer),
     /// For each of its leaves the chunk as another file stores it.
     Packed(Vec<PackedChunk>),
 }
@@ -52,6 +55,7 @@ impl Column {
     fn records(&self) -> u64 {
         match self {
             Column::New(column) => column.len() as u64,
+            Column::Sparse(_, present) => present.len() as u64,
             Column::Packed(chunks) => chunks.first().map_or(0, |chunk| chunk.records),
         }
     }
@@ -177,6 +181,12 @@ impl RecordsWriter {
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
                 }
+                Column::Sparse(values, present) => {
+                    let (column, choice) = (spread(values, present)?, self.choices[place].as_mut());
+                    let chunk = self.packer.pack(&column, &self.leaves[leaf], &self.properties, choice)?;
+                    group.append_column(&chunk.bytes, chunk.closed())?;
+                    leaf += 1;
+                }
                 Column::New(column) => {
                     for values in compute_leaves(field, column)? {
                         let mut writer = by_library.next().expect("there is a writer for each leaf of these columns");
@@ -250,6 +260,20 @@ impl RecordsWriter {
         self.written += bytes.len() as u64;
         Ok(())
     }
+}
+
+/// The column that has these values, and nulls between them.
+fn spread(values: &ArrayRef, present: &NullBuffer) -> parquet::errors::Result<ArrayRef> {
+    assert_eq!(values.len() + present.null_count(), present.len(), "a record has one value at most");
+    if values.is_empty() {
+        return Ok(new_null_array(values.data_type(), present.len()));
+    }
+    if present.null_count() == 0 {
+        return Ok(values.clone());
+    }
+    let mut indexes = vec![0; present.len()];
+    present.valid_indices().zip(0..).for_each(|(row, index)| indexes[row] = index);
+    Ok(arrow_select::take::take(values, &UInt32Array::new(indexes.into(), Some(present.clone())), None)?)
 }
 
 /// Patches the footer to declare the type-defined order for doubles, and returns whether that succeeded.

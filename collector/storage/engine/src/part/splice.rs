@@ -21,6 +21,7 @@ use crate::part::stream_numbers::StreamNumbers;
 use crate::part::write::PartWriter;
 use crate::shred::{BodyKey, Skeleton, Spelling};
 use arrow_array::{ArrayRef, DictionaryArray, StringArray, UInt32Array, new_null_array};
+use arrow_buffer::NullBuffer;
 use std::sync::Arc;
 
 /// A row group, ready to be written.
@@ -135,7 +136,7 @@ fn shredded_columns(
         spellings.push(own.map_or(Spelling::Literal, |own| group.spelling(own)) as u8);
         columns.push(match own {
             Some(own) => Column::Packed(packed(group, group.body_root(own))?),
-            None => Column::New(new_null_array(&key.kind.data_type(), batch.len())),
+            None => Column::Sparse(new_null_array(&key.kind.data_type(), 0), NullBuffer::new_null(batch.len())),
         });
     }
     Ok(Some((columns, spellings)))

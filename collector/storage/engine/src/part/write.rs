@@ -14,7 +14,7 @@ use crate::part::error::PartError;
 use crate::part::gather::{Gatherer, Group};
 use crate::part::group_facts::{self, GroupFacts};
 use crate::part::index_file::{IndexWriter, Section};
-use crate::part::records_file::{FileFacts, RecordsWriter};
+use crate::part::records_file::{Column, FileFacts, RecordsWriter};
 use crate::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
 use crate::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
 use crate::part::splice::Spliced;
@@ -407,10 +407,11 @@ impl<'a> PartWriter<'a> {
         };
         let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
         let ids = |width| layout.ids(width, own);
-        let Shredded { kept, columns, spellings } = shred(bodies, &self.body, Referenced::new(&times, &ids));
-        let mut columns = [&group.columns[..], &columns].concat();
-        columns[file.own(message.text)] = kept;
-        self.records.write_group(&columns)?;
+        let Shredded { kept, skeletons, columns, spellings } = shred(bodies, &self.body, Referenced::new(&times, &ids));
+        let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
+        all[file.own(message.text)] = Column::New(kept);
+        all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
+        self.records.write_columns(&all)?;
         self.index.add(Section::Spellings, number, &spellings)
     }
 

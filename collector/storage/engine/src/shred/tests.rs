@@ -17,9 +17,9 @@ fn check(line: &str, skeleton: &str, want: &[&str]) {
     let mut counts = BodyKeyCounts::default();
     (0..2).for_each(|row| count_keys(bodies, row, &mut counts));
     let keys = counts.frequent(1, &Spellings::default());
-    let Shredded { columns, .. } = shred(bodies, &keys, Referenced::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
-    assert_eq!(if columns[0].is_valid(1) { Strings::of(&columns[0]).value(1) } else { "null" }, skeleton);
-    let shown = keys.iter().zip(&columns[1..]).map(|(key, column)| match key.kind {
+    let Shredded { skeletons, columns, .. } = shred(bodies, &keys, Referenced::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
+    assert_eq!(if skeletons.is_valid(1) { Strings::of(&skeletons).value(1) } else { "null" }, skeleton);
+    let shown = keys.iter().zip(&columns).map(|(key, (column, _))| match key.kind {
         BodyKind::Str | BodyKind::Json => format!("{}={}", key.column_name(), Strings::of(column).value(1)),
         BodyKind::Bool | BodyKind::Int | BodyKind::Double => key.column_name(),
     });

@@ -10,6 +10,8 @@ use super::skeleton::{Placeholder, Skeleton};
 use crate::limits::{OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
 use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
 use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray};
+use arrow_buffer::bit_util::set_bit;
+use arrow_buffer::{BooleanBuffer, MutableBuffer, NullBuffer};
 use basics::TextHash;
 use model::ValueKind;
 use std::collections::HashMap;
@@ -28,8 +30,9 @@ pub(crate) struct Bodies<'a> {
 pub(crate) struct Shredded {
     /// The bodies that stay text; empty for the others.
     pub(crate) kept: ArrayRef,
-    /// The skeletons, then a column for each key.
-    pub(crate) columns: Vec<ArrayRef>,
+    pub(crate) skeletons: ArrayRef,
+    /// For each key its values, and the records that have one.
+    pub(crate) columns: Vec<(ArrayRef, NullBuffer)>,
     /// The [`Spelling`] of each key's column.
     pub(crate) spellings: Vec<u8>,
 }
@@ -59,6 +62,7 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
     let mut outlines = Outlines::new(keys);
     let mut builders: Vec<Builder> = keys.iter().map(|key| Builder::new(key.kind)).collect();
     let (mut kept, mut codes) = (StringBuilder::with_capacity(records, 0), Int32Builder::with_capacity(records));
+    let mut present: Vec<_> = keys.iter().map(|_| MutableBuffer::new_null(records)).collect();
     let mut leaves = Vec::new();
     for row in 0..records {
         let (kind, line) = bodies.get(row);
@@ -71,19 +75,23 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
         for (leaf, column) in leaves.iter().zip(columns) {
             if let Some(column) = column {
                 builders[usize::from(*column)].push(row, &line[leaf.bytes.clone()], leaf.bits, &mut referenced);
+                set_bit(&mut present[usize::from(*column)], row);
             }
         }
         kept.append_value(if code == KEPT { line } else { "" });
         codes.append_value(code);
     }
-    let (codes, formats) = (codes.finish(), outlines.formats.finish());
+    let (codes, mut formats, mut kept) = (codes.finish(), outlines.formats.finish(), kept.finish());
+    formats.shrink_to_fit();
+    kept.shrink_to_fit();
     // Reading one record unpacks a whole dictionary, but only one page of plain strings.
     let skeletons = match formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
         true => Arc::new(DictionaryArray::new(codes, Arc::new(formats))),
         false => arrow_select::take::take(&formats, &codes, None).expect("each code has a format"),
     };
-    let (columns, spellings): (Vec<_>, _) = builders.into_iter().map(|builder| builder.finish(records)).unzip();
-    Shredded { kept: Arc::new(kept.finish()), columns: [vec![skeletons], columns].concat(), spellings }
+    let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
+    let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));
+    Shredded { kept: Arc::new(kept), skeletons, columns: values.into_iter().zip(present).collect(), spellings }
 }
 
 /// The code of the empty skeleton, for lines that have no value in a column.
@@ -172,7 +180,7 @@ impl<'k> Outlines<'k> {
     }
 }
 
-/// Builds the column of one key. Nulls are added only when the next value comes.
+/// Collects the values of one key.
 enum Builder {
     Str(StringBuilder, Spelling),
     Json(StringBuilder),
@@ -196,19 +204,7 @@ impl Builder {
     }
 
     #[inline]
-    fn pad_to(&mut self, rows: usize) {
-        match self {
-            Builder::Str(own, _) | Builder::Json(own) if own.len() < rows => own.append_nulls(rows - own.len()),
-            Builder::Bool(own) if own.len() < rows => own.append_nulls(rows - own.len()),
-            Builder::Int(own) if own.len() < rows => own.append_nulls(rows - own.len()),
-            Builder::Double(own) if own.len() < rows => own.append_nulls(rows - own.len()),
-            Builder::Str(..) | Builder::Json(_) | Builder::Bool(_) | Builder::Int(_) | Builder::Double(_) => {}
-        }
-    }
-
-    #[inline]
     fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: &mut Referenced<'_>) {
-        self.pad_to(row);
         match self {
             Builder::Str(own, spelling) => {
                 if let Some((reference, rest)) = referenced.shorten(row, text) {
@@ -227,9 +223,8 @@ impl Builder {
         }
     }
 
-    /// The column, and the number of its spelling.
-    fn finish(mut self, records: usize) -> (ArrayRef, u8) {
-        self.pad_to(records);
+    /// The values, and the number of their spelling.
+    fn finish(mut self) -> (ArrayRef, u8) {
         let (builder, spelling): (&mut dyn ArrayBuilder, _) = match &mut self {
             Builder::Str(own, spelling) => (own, *spelling),
             Builder::Json(own) => (own, Spelling::Escaped),
@@ -238,7 +233,6 @@ impl Builder {
             Builder::Double(own) => (own, Spelling::Literal),
         };
         let mut column = builder.finish();
-        assert_eq!(column.len(), records, "a line has one value for a column at most");
         column.shrink_to_fit();
         (column, spelling as u8)
     }

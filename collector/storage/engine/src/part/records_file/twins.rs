@@ -83,7 +83,7 @@ fn are_same(one: &Column, other: &Column) -> bool {
             }
             _ => false,
         },
-        (Column::New(_), Column::Packed(_)) | (Column::Packed(_), Column::New(_)) => false,
+        (Column::New(_) | Column::Sparse(..) | Column::Packed(_), _) => false,
     }
 }
 
