@@ -24,8 +24,12 @@ const SPAN_FIELDS: &str = "name kind status status_message parent_span_id";
 const LOG_FIELDS: &str = "body level severity_number body.time body.trace body.msg body.http.status body.took body.ok body.tags \
                           body.tags.1 body.late body.rare";
 /// Other fields, as a search and as SQL name them.
-const RENAMED_FIELDS: [(&str, &str); 3] =
-    [("User", "User_"), (r#""service" as own"#, "service_"), (r#""it's \"a\"; --""#, r#""it's ""a""; --""#)];
+const RENAMED_FIELDS: [(&str, &str); 4] = [
+    ("body.Msg", r#""body.Msg_""#),
+    ("User", "User_"),
+    (r#""service" as own"#, "service_"),
+    (r#""it's \"a\"; --""#, r#""it's ""a""; --""#),
+];
 /// The first lines of each request.
 const ODD_LINES: [&str; 9] = [
     r#"{"http.status":1,"http":{"status":2},"msg":"first","msg":"second","rare":"{0}"}"#,
@@ -59,7 +63,9 @@ fn body(request: usize, number: usize, time: Timestamp, trace_id: &str) -> Value
         _ if number < ODD_LINES.len() && (request < 9 || number == 0) => json!(ODD_LINES[number]),
         _ if request == 9 => json!("a part without frequent fields"),
         0 => json!(format!(r#"{{{late}"time":"{time}","http":{{"status":{status}}},"took":{number}.50,"ok":true}}"#)),
-        1 => json!(format!(r#"{{"trace":"{trace_id}","msg":"say \"{number}\"","took":{number},"tags":["a", 1]}}"#)),
+        1 => json!(format!(
+            r#"{{"Msg":"upper","trace":"{trace_id}","msg":"say \"{number}\"","took":{number},"tags":["a", 1]}}"#
+        )),
         2 => json!(format!(r#"time={time} msg="line {number}" http.status={status} took=0.{number}"#)),
         _ => json!({ "msg": "a map", "http": { "status": status } }),
     }
@@ -72,7 +78,7 @@ fn record(request: usize, number: usize) -> Value {
     let took = [json!(-5), json!(number), json!(number as f64 + 0.5), json!(number.to_string()), json!(true)];
     let own = match number {
         0..5 => json!({ "took": took[number], "User": "upper", "context": { "id": number } }),
-        5 => json!({ "share": "NaN", "zone": "of the record", "": 1, "line\nbreak\0": 1 }),
+        5 => json!({ "share": "NaN", "zone": "of the record", "": 1, "line\nbreak\0": 1, "\u{1}".repeat(600): 1 }),
         _ => {
             json!({ "took": took[request % 5], "share": 0.5, "user": format!("u{}", number % 7), "context.id": 1, "service": 1,
                      "it's \"a\"; --": number, "zero\0": 1, "c0": 1, "rest": 1, "entry": 1, "found": 1 })

@@ -63,12 +63,6 @@ pub(crate) struct TypedKey {
     pub(crate) kind: ValueKind,
 }
 
-impl AsRef<str> for TypedKey {
-    fn as_ref(&self) -> &str {
-        &self.key
-    }
-}
-
 /// The columns after a batch's own ones, in this order; the typed ones follow.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AttributeLayout {

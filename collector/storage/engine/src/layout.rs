@@ -25,7 +25,6 @@ pub struct Layout {
     common: [FieldRef; COMMON_COLUMNS],
     attributes: [FieldRef; 2],
     spellings: Spellings,
-    body_spellings: Spellings,
     collector: CollectorId,
     summaries: Option<Summaries>,
     is_grouped_by_shape: bool,
@@ -77,7 +76,6 @@ impl Layout {
             severity: None,
             duration: None,
             spellings: Spellings::default(),
-            body_spellings: Spellings::default(),
             collector: CollectorId::default(),
             summaries: None,
             is_grouped_by_shape: false,
@@ -155,11 +153,6 @@ impl Layout {
     /// The keys that have columns in the store of this layout.
     pub(crate) fn spellings(&self) -> &Spellings {
         &self.spellings
-    }
-
-    /// The same for the fields of bodies.
-    pub(crate) fn body_spellings(&self) -> &Spellings {
-        &self.body_spellings
     }
 
     /// The bodies among the own columns that `own` returns by index; `None` where messages have no fields.

@@ -173,7 +173,7 @@ impl Table {
     fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
         let lines = &mut self.lines[series];
         if let Some((_, figure)) = lines.last.as_mut().filter(|(last, _)| *last == cell) {
-            *figure = figure.and(Figure::of(value));
+            figure.add(value);
             return Ok(());
         }
         if !lines.cells.contains_key(&cell) {

@@ -79,6 +79,14 @@ impl Figure {
         Figure { count: 1.0, sum: value, min: value, max: value }
     }
 
+    #[inline]
+    pub(super) fn add(&mut self, value: f64) {
+        (self.count, self.sum) = (self.count + 1.0, self.sum + value);
+        if !(self.min..=self.max).contains(&value) {
+            (self.min, self.max) = (self.min.min(value), self.max.max(value));
+        }
+    }
+
     pub(super) fn and(self, other: Figure) -> Figure {
         let (count, sum) = (self.count + other.count, self.sum + other.sum);
         Figure { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }

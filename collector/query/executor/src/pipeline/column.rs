@@ -52,10 +52,27 @@ impl Classes {
         Classes { numbers, firsts }
     }
 
+    /// Splits the only class by the entries of a column, which needs no hash.
+    fn split_by(&mut self, column: &Column<'_>) {
+        let mut by_index = vec![usize::MAX; column.values.len()];
+        self.firsts.clear();
+        for (row, (number, &index)) in self.numbers.iter_mut().zip(&column.indexes).enumerate() {
+            if by_index[index] == usize::MAX {
+                by_index[index] = self.firsts.len();
+                self.firsts.push((index as u64, row));
+            }
+            *number = by_index[index];
+        }
+    }
+
     /// Classes of rows that have the same entry in each column.
     pub(super) fn of_columns<'c>(columns: impl Iterator<Item = &'c Column<'c>>, row_count: usize) -> Classes {
         let mut classes = Classes { numbers: vec![0; row_count], firsts: vec![(0, 0); row_count.min(1)] };
         for column in columns.filter(|column| column.values.len() > 1) {
+            if classes.firsts.len() == 1 {
+                classes.split_by(column);
+                continue;
+            }
             let pairs = classes.numbers.iter().zip(&column.indexes);
             classes = Classes::of(pairs.map(|(class, index)| (class * column.values.len() + index) as u64));
         }

@@ -18,7 +18,7 @@ use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
 use filter::{QueryError, QueryGuard, Stop};
-use model::{Field, Pipe, RecordPosition, TimeRange};
+use model::{Field, Pipe, RecordField, RecordPosition, TimeRange};
 use parking_lot::Mutex;
 use record_store::RecordColumns;
 use std::collections::HashMap;
@@ -160,7 +160,7 @@ impl Feed {
             reads
         };
         let (fields, reads) = match &target {
-            Target::Groups(Groups::Patterns(patterns)) => (Vec::new(), reads_with(patterns.fields())),
+            Target::Groups(Groups::Patterns(_)) => (Vec::new(), reads_with(vec![Field::Record(RecordField::Message)])),
             Target::Sort(sorter) => (Vec::new(), reads_with(sorter.fields())),
             Target::Newest(_) => (Vec::new(), reads_with(Vec::new())),
             Target::Groups(groups) => (groups.fields(), Reads::default()),

@@ -492,9 +492,10 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
         Field::BodyPath(path) => {
             let field = batch.body_field(path.as_str());
             field.columns().for_each(drop);
-            // The other values may come from any column of their lines.
-            if field.others().count_set_bits() > 0 {
-                touch(columns, &Field::Body);
+            columns.body_kinds();
+            match batch.shredded() {
+                Some(lines) => field.load_others(lines),
+                None => touch(columns, &Field::Body),
             }
         }
         Field::Body | Field::Record(RecordField::Name) => {

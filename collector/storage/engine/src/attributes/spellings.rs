@@ -2,12 +2,12 @@
 //!
 //! Many programs that read parts treat `User` and `user` as one column: Spark refuses such a file, and DuckDB puts the
 //! values of one under the name of the other as soon as it reads two parts together. So in a whole store the first
-//! spelling that gets a column keeps it, and the others are stored in the list. The fields of bodies
-//! follow the same rule, with spellings of their own.
+//! spelling that gets a column keeps it, and the others are stored in the list.
 //!
 //! This state is only in memory. It is read from the existing parts before the first new one is written, and no result
 //! depends on it: at worst an unreadable part leads to two columns, as in older stores.
 
+use super::TypedKey;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Once;
@@ -31,29 +31,29 @@ impl Default for Spellings {
 
 impl Spellings {
     /// Registers the existing columns, older ones first. Only the first call has an effect.
-    pub(crate) fn learn<K: AsRef<str>>(&self, columns: impl FnOnce() -> Vec<K>) {
+    pub(crate) fn learn(&self, columns: impl FnOnce() -> Vec<TypedKey>) {
         self.learned.call_once(|| {
             self.keep(columns(), usize::MAX);
         });
     }
 
     /// Returns the first `count_max` of these keys that may have columns, and registers their spelling.
-    pub(crate) fn keep<K: AsRef<str>>(&self, typed: Vec<K>, count_max: usize) -> Vec<K> {
+    pub(crate) fn keep(&self, typed: Vec<TypedKey>, count_max: usize) -> Vec<TypedKey> {
         let mut kept = self.kept.lock();
-        let mut may_have_column = |key: &str| {
-            let small: Box<str> = key.to_lowercase().into();
+        let mut may_have_column = |typed: &TypedKey| {
+            let small: Box<str> = typed.key.to_lowercase().into();
             match kept.get(&small) {
-                Some(spelling) => **spelling == *key,
-                None if kept.len() >= KEYS_MAX => *small == *key,
+                Some(spelling) => *spelling == typed.key,
+                None if kept.len() >= KEYS_MAX => small == typed.key,
                 None => {
-                    kept.insert(small, key.into());
+                    kept.insert(small, typed.key.clone());
                     true
                 }
             }
         };
         let mut columns = Vec::new();
         for typed in typed {
-            if columns.len() < count_max && may_have_column(typed.as_ref()) {
+            if columns.len() < count_max && may_have_column(&typed) {
                 columns.push(typed);
             }
         }

@@ -11,9 +11,6 @@ use memchr::{memchr, memmem};
 use model::{LineSyntax, ValueKind, message_in_body};
 use std::cell::RefCell;
 
-/// A batch remembers this many paths.
-const PATHS_MAX: usize = 64;
-
 /// Where the values of `body.PATH` are.
 #[derive(Debug)]
 pub struct BodyField<'a> {
@@ -87,6 +84,15 @@ impl<'a> BodyField<'a> {
         &self.others
     }
 
+    /// Loads what [`BodyField::with_source`] and [`ShreddedLines::line`] need for the other records.
+    pub fn load_others(&self, lines: ShreddedLines<'_>) {
+        if self.others.count_set_bits() > 0 {
+            let related = (0..lines.keys().len()).filter(|column| self.related >> column & 1 == 1);
+            related.map(|column| lines.written(column)).for_each(drop);
+            lines.all_kept();
+        }
+    }
+
     /// Passes the source of one of the other records to `read`. May load more columns.
     pub fn with_source<T>(&self, row: usize, read: impl FnOnce(BodySource<'_>) -> T) -> T {
         if let Some(json) = self.json.filter(|json| json.is_valid(row)) {
@@ -154,9 +160,8 @@ impl<'a> ShreddedLines<'a> {
             return known.clone();
         }
         let others = self.find_others(path, columns, related);
-        let mut known = self.shreds.others.lock();
-        known.truncate(PATHS_MAX - 1);
-        known.push((path.into(), others.clone()));
+        // One query opened the batch, and its length limits the number of paths.
+        self.shreds.others.lock().push((path.into(), others.clone()));
         others
     }
 

@@ -66,8 +66,10 @@ impl Shreds {
         self.pages.iter().any(|page| page.get().is_some())
     }
 
+    /// An upper bound: a column without escapes counts twice.
     pub(super) fn memory_bytes(&self) -> usize {
-        let columns = self.columns.iter().map(|(written, _)| written).chain([&self.skeletons, &self.kept]);
+        let columns =
+            self.columns.iter().flat_map(|(written, plain)| [written, plain]).chain([&self.skeletons, &self.kept]);
         let pages = self.pages.iter().filter_map(OnceLock::get).map(Array::get_array_memory_size);
         columns.filter_map(OnceLock::get).map(Array::get_array_memory_size).chain(pages).sum()
     }
@@ -228,7 +230,7 @@ impl<'a> ShreddedLines<'a> {
         self.all_kept().value(row)
     }
 
-    fn all_kept(self) -> Strings<'a> {
+    pub(super) fn all_kept(self) -> Strings<'a> {
         let root = self.stored.group.file_layout().of_batch_column(self.shreds.body);
         Strings::of(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
     }

@@ -369,7 +369,8 @@ impl StoredGroup {
         let unpacked = chunks.filter_map(|root| Some(self.chunk_of(root)?.uncompressed_size().unsigned_abs()));
         unpacked
             .map(|bytes| bytes.min(self.text_bytes()) + (self.all_records() * size_of::<u64>()) as u64)
-            .fold(0, u64::saturating_add)
+            // Resolving references and escapes copies the strings.
+            .fold(if self.body_keys().is_empty() { 0 } else { self.text_bytes() }, u64::saturating_add)
     }
 
     pub(crate) fn body_keys(&self) -> &[BodyKey] {
@@ -385,15 +386,15 @@ impl StoredGroup {
         self.skeleton_root() + 1 + column
     }
 
-    /// How many of all its records have a value in a column, by the footer.
+    /// How many of all its records have a value in a column, by the footer; all if that does not say.
     pub(crate) fn body_value_count(&self, column: usize) -> u64 {
-        self.value_count(self.body_root(column))
+        self.value_count(self.body_root(column)).unwrap_or(self.all_records() as u64)
     }
 
     /// True when each record with fields has a value in one of these columns of one path.
     pub(crate) fn is_covered_by(&self, columns: &[usize]) -> bool {
-        columns.iter().map(|column| self.body_value_count(*column)).sum::<u64>()
-            == self.value_count(self.skeleton_root())
+        let count: Option<u64> = columns.iter().map(|column| self.value_count(self.body_root(*column))).sum();
+        count.is_some() && count == self.value_count(self.skeleton_root())
     }
 
     /// How the strings of a column are spelled. Without the index, they may have escapes.
@@ -418,9 +419,9 @@ impl StoredGroup {
         &self.layout
     }
 
-    fn value_count(&self, root: usize) -> u64 {
+    fn value_count(&self, root: usize) -> Option<u64> {
         let nulls = self.chunk_of(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
-        (self.all_records() as u64).saturating_sub(nulls.unwrap_or(0))
+        (self.all_records() as u64).checked_sub(nulls?)
     }
 
     fn chunk_of(&self, root: usize) -> Option<&ColumnChunkMetaData> {

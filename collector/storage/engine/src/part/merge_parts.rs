@@ -30,7 +30,7 @@ use crate::part::splice::spliced;
 use crate::part::stream_numbers::StreamNumbers;
 use crate::part::words::{Lettered, WordReader};
 use crate::part::write::{LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, WrittenPart, costs, next_group};
-use crate::shred::BodyKeyCounts;
+use crate::shred::{BodyKeyCounts, count_keys};
 use basics::{Disk, ErrorClass, error_chain};
 use std::path::Path;
 use std::sync::Arc;
@@ -180,6 +180,9 @@ fn groups_in_order(inputs: &[&Part]) -> Result<Vec<InputGroup>, MergeFailure> {
     Ok(sources)
 }
 
+/// The lines of a row group of up to this many records are parsed for their keys, if it has no columns for them.
+const TINY_GROUP_RECORDS: usize = 64;
+
 /// The keys that get columns.
 fn column_keys(
     sources: &[InputGroup],
@@ -201,6 +204,12 @@ fn column_keys(
             };
             body_counts.add(&key.path, key.kind, count);
         }
+        // A seal of very few lines may have seen no key twice.
+        let is_tiny = source.group.body_keys().is_empty() && batch.len() <= TINY_GROUP_RECORDS;
+        if let Some(bodies) = is_tiny.then(|| layout.bodies(|column| batch.own_column(column))).flatten() {
+            let rows = (0..batch.len()).filter(|row| stays.as_ref().is_none_or(|stays| stays[*row]));
+            rows.for_each(|row| count_keys(bodies, row, &mut body_counts));
+        }
         match stays {
             Some(stays) => counts.add_some(&batch, &|row| stays[row]),
             None => counts.add(&batch),
@@ -210,7 +219,7 @@ fn column_keys(
     Ok(ColumnKeys {
         typed: layout.spellings().keep(counts.frequent(PART_RECORDS_PER_VALUE_MAX), ATTRIBUTE_COLUMNS_MAX),
         // A field keeps its column while there is room, since a row group that loses one must be repacked.
-        body: body_counts.frequent(u64::MAX, layout.body_spellings()),
+        body: body_counts.frequent(u64::MAX),
     })
 }
 

@@ -176,11 +176,6 @@ impl Part {
         Ok(self.contents()?.typed.clone())
     }
 
-    /// The fields of bodies that have columns, in the order of the file.
-    pub(crate) fn body_keys(&self) -> Result<Arc<[BodyKey]>, PartError> {
-        Ok(self.contents()?.body.clone())
-    }
-
     /// Calls `each` with the text of every shape, in the order of their numbers.
     pub(crate) fn for_each_shape(&self, each: &mut dyn FnMut(&str)) -> Result<(), PartError> {
         let contents = self.contents()?;

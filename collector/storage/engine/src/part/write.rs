@@ -212,7 +212,7 @@ fn body_keys(layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<Bod
         let Some(bodies) = layout.bodies(|column| batches[at.batch()].own_column(column)) else { break };
         count_keys(bodies, at.row(), &mut counts);
     }
-    counts.frequent(LINES_PER_VALUE_MAX, layout.body_spellings())
+    counts.frequent(LINES_PER_VALUE_MAX)
 }
 
 /// All records of the range, in the order of (time, sequence).

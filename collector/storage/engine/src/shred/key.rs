@@ -1,6 +1,5 @@
 //! Which fields of bodies have columns.
 
-use crate::attributes::Spellings;
 use crate::limits::{BODY_COLUMNS_MAX, BODY_KEYS_COUNTED_MAX};
 use arrow_schema::{DataType, Field};
 use basics::TextHash;
@@ -69,25 +68,27 @@ impl BodyKind {
 }
 
 impl BodyKey {
-    /// The name of its column in a file, such as `body:int:http.status`.
+    /// The name of its column in a file, such as `body:int:http.status^Code`. Many readers ignore case, so capitals
+    /// are marked.
     pub fn column_name(&self) -> String {
-        format!("body:{}:{}", self.kind.name(), self.path)
+        let mut name = format!("body:{}:", self.kind.name());
+        for character in self.path.chars() {
+            name.extend((character == '^' || character.is_uppercase()).then_some('^'));
+            name.push(character);
+        }
+        name
     }
 
     /// Reverses [`BodyKey::column_name`].
-    pub(crate) fn of_column(name: &str) -> Option<BodyKey> {
+    pub fn of_column(name: &str) -> Option<BodyKey> {
         let (kind, path) = name.strip_prefix("body:")?.split_once(':')?;
-        Some(BodyKey { path: path.into(), kind: KINDS.into_iter().find(|known| known.name() == kind)? })
+        let mut marked = path.chars();
+        let path = std::iter::from_fn(|| marked.next().filter(|character| *character != '^').or_else(|| marked.next()));
+        Some(BodyKey { path: path.collect(), kind: KINDS.into_iter().find(|known| known.name() == kind)? })
     }
 
     pub(crate) fn field(&self) -> Field {
         Field::new(self.column_name(), self.kind.data_type(), true)
-    }
-}
-
-impl AsRef<str> for BodyKey {
-    fn as_ref(&self) -> &str {
-        &self.path
     }
 }
 
@@ -114,7 +115,7 @@ impl BodyKeyCounts {
     }
 
     /// The keys that get columns, the most frequent first. A path gets one for each of its types.
-    pub(crate) fn frequent(self, records_per_value_max: u64, spellings: &Spellings) -> Vec<BodyKey> {
+    pub(crate) fn frequent(self, records_per_value_max: u64) -> Vec<BodyKey> {
         let total_min = self.records.div_ceil(records_per_value_max).max(2);
         let paths = self.by_path.into_iter().map(|(path, counts)| (Reverse(counts.iter().sum::<u64>()), path, counts));
         let mut paths: Vec<_> = paths.filter(|(total, ..)| total.0 >= total_min).collect();
@@ -123,6 +124,6 @@ impl BodyKeyCounts {
             let kinds = KINDS.into_iter().filter(|kind| counts[*kind as usize] > 0);
             kinds.map(|kind| BodyKey { path: path.clone(), kind })
         });
-        spellings.keep(keys.collect(), BODY_COLUMNS_MAX)
+        keys.take(BODY_COLUMNS_MAX).collect()
     }
 }

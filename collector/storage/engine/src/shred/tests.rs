@@ -2,7 +2,7 @@
 
 use super::numbers::read_double;
 use super::*;
-use crate::attributes::{Spellings, Strings};
+use crate::attributes::Strings;
 use arrow_array::{Array, StringArray};
 use model::ValueKind;
 use proptest::prelude::*;
@@ -16,7 +16,7 @@ fn check(line: &str, skeleton: &str, want: &[&str]) {
     let bodies = Bodies { texts: &StringArray::from(vec![line; 2]), kinds: &[ValueKind::Str as u8; 2] };
     let mut counts = BodyKeyCounts::default();
     (0..2).for_each(|row| count_keys(bodies, row, &mut counts));
-    let keys = counts.frequent(1, &Spellings::default());
+    let keys = counts.frequent(1);
     let Shredded { skeletons, columns, .. } = shred(bodies, &keys, Referenced::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
     assert_eq!(if skeletons.is_valid(1) { Strings::of(&skeletons).value(1) } else { "null" }, skeleton);
     let shown = keys.iter().zip(&columns).map(|(key, (column, _))| match key.kind {
@@ -41,8 +41,13 @@ fn a_value_whose_path_may_name_another_stays_in_the_skeleton() {
     check(r#"{"a":1,"a":2,"b":3}"#, r#"{{"a":1,"a":2,"b":{0}}}"#, &["body:int:b"]);
     check(r#"{"a.b":1,"a":{"b":2}}"#, "", &[]);
     check(r#"{"a":[1],"a.0":2}"#, r#"{{"a":{0},"a.0":2}}"#, &["body:json:a=[1]"]);
-    check(r#"{"A":1,"a":2}"#, r#"{{"A":{0},"a":2}}"#, &["body:int:A"]);
     check(r#"{"a":1,"b":"#, "null", &[]);
+}
+
+#[test]
+fn the_names_of_columns_differ_in_more_than_case() {
+    check("A=1 ^a=2 a=3", "A={0} ^a={1} a={2}", &["body:str:^A=1", "body:str:^^a=2", "body:str:a=3"]);
+    assert_eq!(BodyKey::of_column("body:str:^^^Ab^^").unwrap().path, "^Ab^".into());
 }
 
 #[test]
@@ -64,7 +69,7 @@ fn a_frequent_key_is_found_among_many_distinct_ones_in_bounded_memory() {
                 counts.add("late", BodyKind::Str, 1);
             }
         }
-        counts.frequent(1, &Spellings::default())
+        counts.frequent(1)
     });
     assert_eq!(keys, [BodyKey { path: "late".into(), kind: BodyKind::Str }]);
     assert!(taken.peak_bytes < 2 << 20, "{taken:?}");

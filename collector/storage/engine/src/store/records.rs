@@ -115,18 +115,13 @@ impl PartStore {
 
     /// Reads which keys have columns, once, before the first part is written. Unreadable and evicted parts are skipped.
     fn learn_spellings(&self) {
-        let parts = || {
+        self.layout().spellings().learn(|| {
             let mut parts: Vec<Arc<LivePart>> = self.view().all_parts().cloned().collect();
             // A seal must not wait for a bucket.
             parts.retain(|part| !part.is_remote());
             parts.sort_unstable_by_key(|part| part.id());
-            parts.into_iter()
-        };
-        let typed =
-            || parts().filter_map(|part| part.part().typed_keys().ok()).flat_map(|keys| keys.to_vec()).collect();
-        let body = || parts().filter_map(|part| part.part().body_keys().ok()).flat_map(|keys| keys.to_vec()).collect();
-        self.layout().spellings().learn(typed);
-        self.layout().body_spellings().learn(body);
+            parts.iter().filter_map(|part| part.part().typed_keys().ok()).flat_map(|keys| keys.to_vec()).collect()
+        });
     }
 }
 

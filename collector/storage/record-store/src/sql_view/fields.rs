@@ -3,13 +3,15 @@
 //! Start at [`Fields::add`], then [`Fields::values`].
 
 use super::quoting::{pointers, string};
-use engine::{LivePart, PartError};
+use engine::{BodyKey, BodyKind, LivePart, PartError};
 use model::{Signal, path};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// Most fields of a view. DuckDB binds all of them for each query.
 const VIEW_FIELDS_MAX: usize = 500;
+/// A field with a longer name gets a column only on request. Its expression repeats the name many times.
+const NAME_BYTES_MAX: usize = 256;
 /// Most keys that are remembered. Beyond it, only keys with a typed column are added.
 const KEYS_MAX: usize = 100_000;
 
@@ -80,7 +82,9 @@ impl Fields {
 
     /// True when every attribute, and every field with a typed column, is among [`Fields::values`].
     pub(super) fn is_complete(&self) -> bool {
-        !self.has_unlisted_keys && self.places.len() <= VIEW_FIELDS_MAX
+        !self.has_unlisted_keys
+            && self.places.len() <= VIEW_FIELDS_MAX
+            && self.places.keys().all(|key| key.name().len() <= NAME_BYTES_MAX)
     }
 
     pub(super) fn column(&self, name: &str) -> Option<&StoredColumn> {
@@ -94,6 +98,7 @@ impl Fields {
     /// The name and expression of each field. Of names that DuckDB cannot tell apart, fields of bodies come first, then lower case.
     pub(super) fn values(&self) -> impl Iterator<Item = (String, String)> {
         let mut fields: Vec<(&Key, &Places)> = self.places.iter().collect();
+        fields.retain(|(key, places)| places.is_requested || key.name().len() <= NAME_BYTES_MAX);
         fields.sort_by_key(|(_, places)| Reverse((places.is_requested, places.record_count, places.is_in_resource)));
         fields.truncate(VIEW_FIELDS_MAX);
         fields.sort_by_cached_key(|(key, _)| (key.name().to_ascii_lowercase(), Reverse(key.name()), *key));
@@ -110,7 +115,8 @@ impl Fields {
 
     /// Reads a field of a body from the text that was not shredded, and from the lists that its path leads into.
     fn unshredded_sources(&self, path: &str) -> Vec<String> {
-        let json_column = |path: &str| Some(&self.column(&format!("body:json:{path}"))?.alias);
+        let json_column =
+            |path: &str| Some(&self.column(&BodyKey { path: path.into(), kind: BodyKind::Json }.column_name())?.alias);
         let mut text = format!("outrigger_unshredded(body, skeleton, {}, {})", string(path), pointers(path));
         if let Some(alias) = json_column(path) {
             // Where the column holds JSON's null, the skeleton has only a placeholder.
@@ -191,7 +197,9 @@ impl Key {
 /// The kind and key of a typed column.
 fn parse_column_name(name: &str) -> Option<(String, Key)> {
     match name.split_once(':')? {
-        ("body", rest) => rest.split_once(':').map(|(kind, path)| (format!("body:{kind}"), Key::Body(path.to_owned()))),
+        ("body", rest) => {
+            Some((format!("body:{}", rest.split_once(':')?.0), Key::Body(BodyKey::of_column(name)?.path.into())))
+        }
         (kind, key) => Some((kind.to_owned(), Key::Attribute(key.to_owned()))),
     }
 }

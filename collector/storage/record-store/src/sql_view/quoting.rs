@@ -12,10 +12,11 @@ pub(super) fn identifier(name: &str) -> String {
 pub(super) fn string(text: &str) -> String {
     let escaped = text.chars().map(|character| match character {
         '\'' => "''".to_owned(),
-        _ if character.is_control() => format!("' || chr({}) || '", u32::from(character)),
+        _ if character.is_control() => format!("', chr({}), '", u32::from(character)),
         _ => character.to_string(),
     });
-    format!("'{}'", escaped.collect::<String>())
+    let pieces = format!("'{}'", escaped.collect::<String>());
+    if text.contains(char::is_control) { format!("concat({pieces})") } else { pieces }
 }
 
 /// DuckDB reads every path as a glob pattern.

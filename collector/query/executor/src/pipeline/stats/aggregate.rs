@@ -29,7 +29,7 @@ impl Aggregate {
             StatFunction::Average(_) => Figure::Average(Default::default()),
             StatFunction::Min(_) => Figure::Min(None),
             StatFunction::Max(_) => Figure::Max(None),
-            StatFunction::Quantile { share, .. } => Figure::Quantile { share: *share, numbers: Vec::new() },
+            StatFunction::Quantile { share, .. } => Figure::Quantile { share: *share, numbers: Default::default() },
         };
         Aggregate::Numeric { empty, figures: Vec::new() }
     }

@@ -1,5 +1,4 @@
 use super::*;
-use crate::attributes::TypedKey;
 use model::ValueKind;
 
 fn typed(keys: &[&str]) -> Vec<TypedKey> {
@@ -10,7 +9,7 @@ fn typed(keys: &[&str]) -> Vec<TypedKey> {
 fn the_first_spelling_of_a_key_keeps_its_column() {
     let spellings = Spellings::default();
     spellings.learn(|| typed(&["User"]));
-    spellings.learn::<TypedKey>(|| panic!("they are known"));
+    spellings.learn(|| panic!("they are known"));
     assert_eq!(spellings.keep(typed(&["user", "zone", "Zone", "User"]), 9), typed(&["zone", "User"]));
     assert_eq!(spellings.keep(typed(&["ZONE", "USER", "Über", "über"]), 9), typed(&["Über"]));
     // What found no place in one part may get a column in another.
