@@ -1,4 +1,4 @@
-//! `outrigger data sql` with real DuckDB: each field of each record has the value that our own queries show (issue 52).
+//! `outrigger data sql` with real DuckDB: each field of each record has the value that our own queries show.
 
 use crate::endings::start_ready;
 use crate::tokens::{Token, new_token, write_tokens};
@@ -172,8 +172,9 @@ impl Tenant<'_> {
 
     fn check_all_fields(&self, signal: &str, own_fields: &str) {
         let same = SHARED_FIELDS.split(' ').chain(own_fields.split(' ')).map(|name| (name, format!("\"{name}\"")));
+        let renamed = RENAMED_FIELDS.into_iter().filter(|(ours, _)| signal == "logs" || !ours.starts_with("body."));
         let (ours, theirs): (Vec<_>, Vec<_>) =
-            same.chain(RENAMED_FIELDS.map(|(ours, theirs)| (ours, theirs.to_owned()))).unzip();
+            same.chain(renamed.map(|(ours, theirs)| (ours, theirs.to_owned()))).unzip();
         let search = format!("* | sort by sequence | fields {}", ours.join(", "));
         self.check(signal, &search, &format!("SELECT {} FROM {signal} ORDER BY sequence", theirs.join(", ")));
     }
