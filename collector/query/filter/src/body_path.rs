@@ -41,6 +41,7 @@ pub(crate) fn body_path(
     for column in field.column_numbers() {
         passed = passed.or(in_body_column(*column, test, slice, candidates, guard)?);
     }
+    guard.spend(field.work())?;
     let others = candidates.and(slice.mask(field.others()));
     if others.is_empty() {
         return Ok(passed);

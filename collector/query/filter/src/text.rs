@@ -72,7 +72,7 @@ impl TextTest {
         let prefilter = Prefilter::of_part(&term.text);
         let (matcher, composed) = (ExactMatcher::new(term), compose(&term.text));
         let kept = part_kept_by_folding(&composed);
-        // A letter that folding may not keep is in a variable only if the one before it is.
+        // Folding may change the last letter. A shape still decides the match if that letter continues a word.
         let is_cut = kept != composed;
         let index = if term.text.is_ascii() && (!is_cut || kept.ends_with(char::is_alphanumeric)) {
             let needle =

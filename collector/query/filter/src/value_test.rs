@@ -76,7 +76,7 @@ pub(crate) trait ValueTest {
         None
     }
 
-    /// False when no string passes whose words outside of shapes are limited by `may_hold_all`.
+    /// False when the index rules out every string that passes. `may_hold_all` looks up the words that no shape holds.
     fn may_be_in_variables(&self, may_hold_all: &dyn Fn(&[u64]) -> bool) -> bool {
         self.index().is_none_or(|index| may_hold_all(&index.variable_keys().collect::<Vec<u64>>()))
     }

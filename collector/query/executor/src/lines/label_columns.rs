@@ -24,7 +24,7 @@ const RECENT_SLOTS: usize = 2_048;
 /// The cost of one label of one record.
 const WORK_PER_LABEL: usize = 16;
 
-/// Stands for the text of a label within one row group.
+/// Stands for the text of a label within one generation of [`LabelColumns`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Key {
     /// Zero, [`FIXED`], or a column and its decimals.
@@ -49,6 +49,9 @@ pub(super) struct LabelColumns {
     /// The number of the open row group, and its sources.
     group: (u64, Option<GroupSources>),
     streams: StreamLabels,
+    /// Counts the switches between row groups. Keys are comparable only between two switches, because a scan may
+    /// return to a row group, and its streams are then numbered anew.
+    generation: u64,
     /// By label, then by record of the slice.
     keys: Vec<Vec<Key>>,
     /// By label.
@@ -85,6 +88,7 @@ impl LabelColumns {
             finder: SourceFinder::new(&steps),
             group: (u64::MAX, None),
             streams: StreamLabels::default(),
+            generation: 0,
             keys: vec![Vec::new(); steps.labels.len()],
             texts: vec![Vec::new(); steps.labels.len()],
             charged_bytes: 0,
@@ -105,6 +109,7 @@ impl LabelColumns {
         };
         if self.group.0 != number {
             self.streams = StreamLabels::default();
+            self.generation += 1;
             self.charge(lines.skeletons().texts().len(), held)?;
             self.group = (number, self.finder.find(&self.steps, batch, guard)?);
         }
@@ -152,7 +157,7 @@ impl LabelColumns {
         mut number: impl FnMut(&mut dyn Iterator<Item = (&str, &str)>) -> Result<usize, Stop>,
     ) -> Result<Vec<usize>, Stop> {
         let labels = self.steps.grouped.as_deref().unwrap_or_default();
-        self.series.map(self.group.0, selected, &self.keys, labels, &mut |row| {
+        self.series.map(self.generation, selected, &self.keys, labels, &mut |row| {
             selected.put_texts(row, &self.keys, labels, &self.streams, &mut self.texts);
             number(&mut labels.iter().map(|label| (&*self.steps.labels[*label], as_text(&self.texts[*label]))))
         })
@@ -163,7 +168,7 @@ impl LabelColumns {
             return Ok(());
         };
         guard.spend(selected.passed.len() * WORK_PER_LABEL)?;
-        let passes = recent.map(self.group.0, selected, &self.keys, labels, &mut |row| {
+        let passes = recent.map(self.generation, selected, &self.keys, labels, &mut |row| {
             selected.put_texts(row, &self.keys, labels, &self.streams, &mut self.texts);
             let index_of = |name: &str| labels.iter().find(|label| *self.steps.labels[**label] == *name);
             let label = |name: &str| index_of(name).map_or("", |label| as_text(&self.texts[*label]));
@@ -289,7 +294,7 @@ impl<'a> Selected<'a> {
         Selected { undecided: matches.rows().collect(), ..Selected::default() }
     }
 
-    /// Lets all matches pass that are possible and need no entry.
+    /// Starts with the matches that `sources` has not ruled out. Those that need an entry are undecided.
     fn of(matches: &Matches<'_>, sources: &GroupSources, column_count: usize) -> Selected<'a> {
         let all = matches.slice.rows();
         let mask_of =
@@ -331,7 +336,7 @@ fn as_text(bytes: &[u8]) -> &str {
 /// Recent results by the keys of some labels. A collision only costs another evaluation.
 #[derive(Debug, Default)]
 struct Recent<T> {
-    /// Each with the number of its row group.
+    /// Each with its generation.
     results: Vec<(u64, T)>,
     keys: Vec<Key>,
 }
@@ -340,7 +345,7 @@ impl<T: Copy + Default> Recent<T> {
     /// The result for each record that passed. `evaluate` gets the row of a record whose keys are not recent.
     fn map(
         &mut self,
-        group: u64,
+        generation: u64,
         selected: &Selected<'_>,
         keys: &[Vec<Key>],
         labels: &[usize],
@@ -348,16 +353,16 @@ impl<T: Copy + Default> Recent<T> {
     ) -> Result<Vec<T>, Stop> {
         // The loops over few labels are unrolled.
         match &Vec::from_iter(labels.iter().map(|label| &keys[*label][..]))[..] {
-            &[only] => self.map_columns(group, selected, &[only], evaluate),
-            &[first, second] => self.map_columns(group, selected, &[first, second], evaluate),
-            columns => self.map_columns(group, selected, columns, evaluate),
+            &[only] => self.map_columns(generation, selected, &[only], evaluate),
+            &[first, second] => self.map_columns(generation, selected, &[first, second], evaluate),
+            columns => self.map_columns(generation, selected, columns, evaluate),
         }
     }
 
     #[inline(always)]
     fn map_columns(
         &mut self,
-        group: u64,
+        generation: u64,
         selected: &Selected<'_>,
         columns: &[&[Key]],
         evaluate: &mut dyn FnMut(usize) -> Result<T, Stop>,
@@ -372,8 +377,8 @@ impl<T: Copy + Default> Recent<T> {
             let own = || columns.iter().map(|keys| keys[row - selected.first_row]);
             let slot = usize::try_from(own().fold(0, mix) >> (u64::BITS - RECENT_SLOTS.ilog2())).unwrap_or(0);
             let known = &mut self.keys[slot * columns.len()..][..columns.len()];
-            if self.results[slot].0 != group || own().zip(&*known).any(|(key, known)| key != *known) {
-                self.results[slot] = (group, evaluate(*row)?);
+            if self.results[slot].0 != generation || own().zip(&*known).any(|(key, known)| key != *known) {
+                self.results[slot] = (generation, evaluate(*row)?);
                 known.iter_mut().zip(own()).for_each(|(known, key)| *known = key);
             }
             *result = self.results[slot].1;

@@ -12,7 +12,7 @@ use model::{Field, Filter, Level};
 use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
-/// A row group with more skeletons is left to entries: each costs as much as a few of those.
+/// In a row group with more skeletons, each line is parsed. Parsing a skeleton costs as much as parsing a few lines.
 pub(super) const SKELETONS_MAX: usize = 4_096;
 /// The memory of the skeletons whose marks are remembered. At the limit all are forgotten.
 pub(super) const KNOWN_BYTES_MAX: usize = 128 << 10;

@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::tests::fixture::{
-    NOW, dataset, exact, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, text,
+    NOW, TENANT, dataset, exact, guard_of, new_logs, patient_guard, record, sealed_snapshot_of, snapshot_of,
+    store_with_parts, text,
 };
 use crate::tests::shredded::shredded_dataset;
 use filter::CutShort;
@@ -413,5 +414,30 @@ fn filters_on_parsed_labels_read_no_shredded_lines() {
             let result = lines(&snapshot, &request, &patient_guard()).unwrap();
             assert_eq!((result.records.len(), result.work.groups_with_texts), (want, 0), "{parser} {filter}");
         }
+    }
+}
+
+#[test]
+fn a_stream_label_after_a_parser_is_found_in_parts_that_overlap_in_time() {
+    let of_pod = |(pod, time): &(&str, i64)| {
+        let stream = Arc::new(Stream { resource: vec![("pod".into(), text(pod))], ..Stream::default() });
+        let mut record = Record { stream, ..record(r#"{"msg":"done"}"#) };
+        record.position.time = Timestamp(*time);
+        record
+    };
+    // In slices of two, the scan reads a and b, then the other part, and then returns for c and d.
+    let parts = [&[("a", 5), ("b", 6), ("c", 1), ("d", 2)][..], &[("e", 3), ("e", 4)]];
+    let store = store_with_parts();
+    for (position, part) in (1..).zip(parts) {
+        store.append(vec![new_logs(position, &Vec::from_iter(part.iter().map(of_pod)), None)]);
+        assert!(store.freeze());
+        store.seal().unwrap();
+    }
+    let snapshot = store.snapshot(TENANT);
+    for (pod, time) in parts[0] {
+        let plan = &plan_of(&snapshot, &format!("{{}} | json | pod=`{pod}`"));
+        let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
+        let result = lines(&snapshot, &request, &patient_guard().in_slices_of(2)).unwrap();
+        assert_eq!(Vec::from_iter(result.records.iter().map(|record| record.position.time.0)), [*time], "{pod}");
     }
 }

@@ -155,6 +155,9 @@ impl<'a> ChunkReader<'a> {
         let mut chunk = Chunk::new(rows);
         let rows = &chunk.rows;
         for field in self.fields {
+            if let Field::BodyPath(path) = field {
+                guard.spend(columns.batch().body_field(path.as_str()).work())?;
+            }
             let stored = |rows: &[usize]| Column::stored(columns, field, rows);
             let column = match parsed.iter().find(|(made, _)| provides(made, field)) {
                 Some((_, column)) => column.clone().or(rows, stored),

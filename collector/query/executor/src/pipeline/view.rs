@@ -338,6 +338,7 @@ fn stored_body_value(
         return Ok(value_at_path(path, columns.body_kind(row), columns.line(row)));
     }
     let field = columns.batch().body_field(path.as_str());
+    guard.spend(field.work())?;
     if !field.others().value(row) {
         return Ok(field.columns().find(|column| column.is_present(row)).map(|column| column.value(row)));
     }

@@ -1,13 +1,17 @@
 //! Parts whose JSON and logfmt lines are in columns return the same lines and results as the naive reference.
 
 use super::fixture::{Dataset, NOW, TENANT, check, exact, new_logs, patient_guard, record, request_of};
-use super::fixture::{sealed_snapshot_of, store_with_parts, text};
-use crate::search;
-use basics::Timestamp;
-use model::{BodyPath, Field, Filter, Record, RecordField, TextTarget, Value};
+use super::fixture::{guard_of, sealed_snapshot_of, store_with_parts, text};
+use crate::{SearchRequest, search};
+use basics::{MIB, Timestamp};
+use filter::CutShort;
+use model::{BodyPath, Field, Filter, Record, RecordField, Signal, TextTarget, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
+use record_store::{PartSettings, RecordStore, Snapshot};
+use std::sync::Arc;
+use testkit::faulty_disk::FaultyDisk;
 use testkit::generate;
 
 const KEYS: &[&str] =
@@ -151,24 +155,49 @@ fn conditions_on_fields_and_messages_read_no_lines() {
         ("message:done", 40),
     ];
     for (query, want) in cases {
-        let result = search(&snapshot, &request_of(search_lang::parse(query, NOW).unwrap()), &patient_guard()).unwrap();
+        let result = search(&snapshot, &request_for(query), &patient_guard()).unwrap();
         assert_eq!((result.matched, result.work.groups_with_texts), (want, 0), "{query}");
     }
+}
+
+/// A store with one part of these lines.
+fn part_of(lines: impl Iterator<Item = String>, settings: PartSettings) -> Snapshot {
+    let records: Vec<Record> = lines.map(|line| record(&line)).collect();
+    let disk = Arc::new(FaultyDisk::new(1));
+    let store = RecordStore::open_with(Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
+    store.append(vec![new_logs(1, &records, None)]);
+    assert!(store.freeze());
+    store.seal().unwrap();
+    store.snapshot(TENANT)
+}
+
+fn request_for(query: &str) -> SearchRequest {
+    request_of(search_lang::parse(query, NOW).unwrap())
 }
 
 #[test]
 fn lines_whose_keys_all_differ_come_back() {
     let line = |number| format!(r#"{{"n":{number},"key{number}":"{}"}}"#, "x".repeat(1_000));
-    let records: Vec<Record> = (0..1_500).map(|number| record(&line(number))).collect();
-    let disk = std::sync::Arc::new(testkit::faulty_disk::FaultyDisk::new(1));
-    let settings = record_store::PartSettings::SEALED;
-    let store = record_store::RecordStore::open_with(model::Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
-    store.append(vec![new_logs(1, &records, None)]);
-    assert!(store.freeze());
-    store.seal().unwrap();
+    let snapshot = part_of((0..1_500).map(line), PartSettings::SEALED);
     for query in ["body.n=1234", "body.key1234:x*", "key1234"] {
-        let request = request_of(search_lang::parse(query, NOW).unwrap());
-        let found = search(&store.snapshot(TENANT), &request, &patient_guard()).unwrap().records;
+        let found = search(&snapshot, &request_for(query), &patient_guard()).unwrap().records;
         assert_eq!(Vec::from_iter(found.into_iter().map(|record| record.body)), [text(&line(1234))], "{query}");
     }
+}
+
+#[test]
+fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
+    let line = |number| format!(r#"{{"level":"info","a":{{"key{number}":"{}"}}}}"#, "x".repeat(1_000));
+    let snapshot = part_of((0..100).map(line), PartSettings::SEALED);
+    let query = Vec::from_iter((0..100).map(|number| format!("body.a.other{number}>1"))).join(" OR ");
+    let result = search(&snapshot, &request_for(&query), &guard_of(20, 1 << 30)).unwrap();
+    assert_eq!(result.cut_short, Some(CutShort::Deadline));
+}
+
+#[test]
+fn many_sparse_fields_are_searched_within_the_smallest_budget() {
+    let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
+    let snapshot = part_of(lines, PartSettings::SEALED.fit_into(64 * MIB));
+    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    assert_eq!((result.matched, result.cut_short), (1, None));
 }

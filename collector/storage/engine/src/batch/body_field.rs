@@ -9,18 +9,19 @@ use crate::shred::{BodyKind, Skeleton, may_have_path};
 use arrow_buffer::BooleanBuffer;
 use memchr::{memchr, memmem};
 use model::{LineSyntax, ValueKind, message_in_body};
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 
 /// Where the values of `body.PATH` are.
 #[derive(Debug)]
 pub struct BodyField<'a> {
     batch: &'a Batch,
-    /// The columns of the path that have values, but for that of JSON.
+    path: &'a str,
+    /// The columns of the path that have values, except the one of [`BodyKind::Json`].
     numbers: Vec<usize>,
     json: Option<Strings<'a>>,
     /// A bit for each column that is within the path's value, or may hold it.
     related: u128,
-    others: BooleanBuffer,
+    others: OnceCell<BooleanBuffer>,
     renderer: RefCell<Option<(Renderer<'a>, Vec<u8>)>>,
 }
 
@@ -38,28 +39,23 @@ pub enum BodySource<'t> {
 const _: () = assert!(crate::limits::BODY_COLUMNS_MAX <= u128::BITS as usize);
 
 impl Batch {
-    /// Locates a field of the bodies. Its typed columns are not read yet.
-    pub fn body_field(&self, path: &str) -> BodyField<'_> {
+    /// Locates a field of the bodies. Its typed columns and the skeletons are not read yet.
+    pub fn body_field<'a>(&'a self, path: &'a str) -> BodyField<'a> {
         let (mut numbers, mut json, mut related) = (Vec::new(), None, 0);
-        let others = match self.shredded() {
-            None => BooleanBuffer::new_set(self.len()),
-            Some(lines) => {
-                let is_within =
-                    |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
-                for (number, key) in lines.keys().iter().enumerate() {
-                    related |= u128::from(is_within(&key.path, path) || is_within(path, &key.path)) << number;
-                    if *key.path != *path || !lines.has_values(number) {
-                        continue;
-                    }
-                    match (key.kind == BodyKind::Json).then(|| lines.values(number)) {
-                        Some(AttributeColumn::Str(texts)) => json = Some(texts),
-                        _ => numbers.push(number),
-                    }
+        let is_within = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
+        if let Some(lines) = self.shredded() {
+            for (number, key) in lines.keys().iter().enumerate() {
+                related |= u128::from(is_within(&key.path, path) || is_within(path, &key.path)) << number;
+                if *key.path != *path || !lines.has_values(number) {
+                    continue;
                 }
-                lines.others(path, &numbers, related)
+                match (key.kind == BodyKind::Json).then(|| lines.values(number)) {
+                    Some(AttributeColumn::Str(texts)) => json = Some(texts),
+                    _ => numbers.push(number),
+                }
             }
-        };
-        BodyField { batch: self, numbers, json, related, others, renderer: RefCell::default() }
+        }
+        BodyField { batch: self, path, numbers, json, related, others: OnceCell::new(), renderer: RefCell::default() }
     }
 }
 
@@ -81,16 +77,39 @@ impl<'a> BodyField<'a> {
 
     /// The records that may have a value outside these columns. Without skeletons, that is all of them.
     pub fn others(&self) -> &BooleanBuffer {
-        &self.others
+        self.others.get_or_init(|| match self.batch.shredded() {
+            None => BooleanBuffer::new_set(self.batch.len()),
+            Some(lines) => self.known_others(lines).unwrap_or_else(|| {
+                let others = lines.find_others(self.path, &self.numbers, self.related);
+                // One query opened the batch, and its length limits the number of paths.
+                lines.shreds.others.lock().push((self.path.into(), others.clone()));
+                others
+            }),
+        })
+    }
+
+    /// The bytes of skeletons that [`BodyField::others`] has yet to search. A query reports them to its guard first.
+    pub fn work(&self) -> usize {
+        let lines = self.batch.shredded().filter(|lines| !self.is_covered() && self.known_others(*lines).is_none());
+        lines.map_or(0, |lines| lines.skeletons().texts().value_data().len())
     }
 
     /// Loads what [`BodyField::with_source`] and [`ShreddedLines::line`] need for the other records.
     pub fn load_others(&self, lines: ShreddedLines<'_>) {
-        if self.others.count_set_bits() > 0 {
+        if !self.is_covered() {
             let related = (0..lines.keys().len()).filter(|column| self.related >> column & 1 == 1);
             related.map(|column| lines.written(column)).for_each(drop);
+            lines.skeletons();
             lines.all_kept();
         }
+    }
+
+    fn is_covered(&self) -> bool {
+        self.batch.group().is_some_and(|group| group.is_covered_by(&self.numbers))
+    }
+
+    fn known_others(&self, lines: ShreddedLines<'_>) -> Option<BooleanBuffer> {
+        lines.shreds.others.lock().iter().find(|(path, _)| **path == *self.path).map(|(_, others)| others.clone())
     }
 
     /// Passes the source of one of the other records to `read`. May load more columns.
@@ -153,16 +172,6 @@ impl<'a> ShreddedLines<'a> {
     fn message_column(self, format: &str) -> Option<usize> {
         let mark = self.mark(&message_in_body(ValueKind::Str, &self.marked_line(format, None)?)?)?;
         (self.keys()[mark.column].kind == BodyKind::Str).then_some(mark.column)
-    }
-
-    fn others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {
-        if let Some((_, known)) = self.shreds.others.lock().iter().find(|(known, _)| **known == *path) {
-            return known.clone();
-        }
-        let others = self.find_others(path, columns, related);
-        // One query opened the batch, and its length limits the number of paths.
-        self.shreds.others.lock().push((path.into(), others.clone()));
-        others
     }
 
     fn find_others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {

@@ -156,7 +156,7 @@ impl<'a> ShreddedLines<'a> {
         })
     }
 
-    /// The body of one record. Lines are rendered only if this one is shredded.
+    /// The body of one record. If it is shredded, its whole page is rendered and cached.
     pub fn line(self, row: usize) -> &'a str {
         match self.is_shredded(row) {
             true => self.page(row / MESSAGE_PAGE_RECORDS).value(row % MESSAGE_PAGE_RECORDS),
@@ -208,9 +208,10 @@ impl<'a> ShreddedLines<'a> {
         })
     }
 
-    /// All bodies. The columns are released afterwards, since a merge holds many row groups.
+    /// All bodies. Columns that are loaded only for this are released afterwards, since a merge holds many row groups.
     pub(super) fn render_all(self) -> StringArray {
-        let shreds = Shreds::of(&self.stored.group).expect("it has skeletons");
+        let mut shreds = Shreds::of(&self.stored.group).expect("it has skeletons");
+        (shreds.skeletons, shreds.columns) = (self.shreds.skeletons.clone(), self.shreds.columns.clone());
         let lines = ShreddedLines { shreds: &shreds, ..self };
         // Otherwise the batch would keep the pages of the stored bodies.
         lines.all_kept();

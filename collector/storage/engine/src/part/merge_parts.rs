@@ -93,6 +93,7 @@ pub(crate) fn merge_parts<'a>(
     let mut groups = groups_in_order(inputs)?;
     groups.retain(|source| !selection.skips(&source.group));
     let keys = column_keys(&groups, layout, selection, is_stopped)?;
+    let settings = &settings.with_body_columns(keys.body.len());
     let mut shapes = shapes(inputs, &left_out, settings.shapes)?;
     let shape_numbers = shape_numbers(inputs, &mut shapes)?;
     join_forms(inputs, &left_out, &shape_numbers, &mut shapes)?;

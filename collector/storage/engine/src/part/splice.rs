@@ -44,8 +44,8 @@ const STREAM: usize = 2;
 const WORDS: [Section; 4] = [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters];
 
 /// Renumbers a row group, opened as `batch`, for the part that is being written, given that part's typed columns and
-/// the new number of each shape. `None` when the row group must be repacked: a value moves between columns, or a shape
-/// has no number.
+/// the new number of each shape. `None` when the row group must be repacked: a value moves between columns, a field of
+/// the bodies loses its column, or a shape has no number.
 pub(crate) fn spliced(
     layout: &Layout,
     group: &StoredGroup,

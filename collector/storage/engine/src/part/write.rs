@@ -5,8 +5,8 @@ use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET,
-    LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET, SUMMARY_BYTES,
-    SUMMARY_SHARE_OF_BUDGET,
+    LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES,
+    SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
 use crate::overhang::Overhang;
 use crate::part::column_characters::ColumnCharacters;
@@ -77,6 +77,19 @@ impl PartSettings {
             group_text_bytes: self.group_text_bytes.min(budget_bytes / GROUP_SHARE_OF_BUDGET),
             kept_bytes: self.kept_bytes.min(budget_bytes / KEPT_SHARE_OF_BUDGET),
             summary_bytes: self.summary_bytes.min(budget_bytes / SUMMARY_SHARE_OF_BUDGET),
+            ..self
+        }
+    }
+
+    /// The settings for a part with this many columns for the fields of bodies. Its row groups are smaller, because a
+    /// reader holds their text several times, and a slot for each record in each column.
+    pub(crate) fn with_body_columns(self, count: usize) -> PartSettings {
+        let Some(records_max) = self.group_text_bytes.checked_div((count * size_of::<u64>()) as u64) else {
+            return self;
+        };
+        PartSettings {
+            group_records: self.group_records.min(usize::try_from(records_max).unwrap_or(usize::MAX)).max(1),
+            group_text_bytes: self.group_text_bytes.div_ceil(SHREDDED_TEXT_COPIES),
             ..self
         }
     }
@@ -156,6 +169,7 @@ pub fn write_part(
     }
     let typed = layout.spellings().keep(typed_keys(batches, range), ATTRIBUTE_COLUMNS_MAX);
     let keys = ColumnKeys { typed, body: body_keys(layout, batches, &rows) };
+    let settings = &settings.with_body_columns(keys.body.len());
     let mut streams = StreamNumbers::default();
     let mut table = ShapeTable::new(settings.shapes);
     let mut reader = WordReader::new();

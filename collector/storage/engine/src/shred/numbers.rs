@@ -1,7 +1,7 @@
 //! Reads and spells numbers with a fraction, so that the spelling comes back.
 //!
-//! A double tells all decimals of up to 15 digits apart, and dividing such digits by a power of ten up to 10^22 rounds
-//! correctly (Clinger, "How to read floating point numbers accurately"). Longer numbers take the standard library's way.
+//! Distinct decimals of up to 15 digits give distinct doubles, and dividing such digits by a power of ten up to 10^22
+//! rounds correctly (Clinger, "How to read floating point numbers accurately"). The standard library parses longer ones.
 
 use crate::attributes::AttributeColumn;
 use std::io::Write;

@@ -38,6 +38,7 @@ CREATE OR REPLACE MACRO outrigger_is_logfmt(line) AS
     AND list_sum([if(contains(pair, '='), 1, -1) FOR pair IN regexp_extract_all(line, outrigger_logfmt_pair())]) > 0;
 
 -- A field that is still in a body or in its skeleton. Each placeholder is replaced with a number, so that no other column is read.
+-- A field that has a placeholder would give that number, so callers try its columns first.
 CREATE OR REPLACE MACRO outrigger_unshredded(body, skeleton, path, pointers) AS
     CASE WHEN contains(body || skeleton, split_part(path, '.', -1)) OR contains(body || skeleton, '\') THEN [
         CASE
