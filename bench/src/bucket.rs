@@ -13,7 +13,7 @@ mod store;
 
 pub use settings::{BucketSettings, Figure};
 
-use crate::day::{LOOK_INTERVAL, TIMEOUT, now, yesterday};
+use crate::day::{POLL_INTERVAL, TIMEOUT, now, yesterday};
 use crate::fleet::Fleet;
 use crate::load::Bodies;
 use crate::logs::fleet_of;
@@ -165,8 +165,8 @@ fn wait_sealed(process: &OutriggerProcess) -> io::Result<()> {
     };
     // An upload is counted only once the publisher has noticed the part.
     for _ in 0..2 {
-        thread::sleep(4 * LOOK_INTERVAL);
-        wait_until("all records are in parts", LOOK_INTERVAL, is_sealed)?;
+        thread::sleep(4 * POLL_INTERVAL);
+        wait_until("all records are in parts", POLL_INTERVAL, is_sealed)?;
     }
     Ok(())
 }

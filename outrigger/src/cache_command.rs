@@ -138,8 +138,8 @@ fn describe_for_cache(arg: clap::Arg) -> clap::Arg {
 fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
     let mut resolved = connection.resolve();
     // OUTRIGGER_URL names a collector.
-    let said = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-    resolved.url = connection.url.clone().or(said).unwrap_or_else(|| URL_DEFAULT.to_owned());
+    let from_environment = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
+    resolved.url = connection.url.clone().or(from_environment).unwrap_or_else(|| URL_DEFAULT.to_owned());
     CacheClient::new(&resolved)
 }
 

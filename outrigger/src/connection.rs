@@ -74,10 +74,10 @@ impl ConnectionArgs {
     }
 
     fn resolve_with(&self, environment: impl Fn(&str) -> Option<OsString>) -> Connection {
-        let said = |variable: &str| environment(variable).filter(|value| !value.is_empty());
+        let value_of = |variable: &str| environment(variable).filter(|value| !value.is_empty());
         let file =
-            |typed: &Option<PathBuf>, variable: &str| typed.clone().or_else(|| said(variable).map(PathBuf::from));
-        let text = |variable: &str| said(variable).map(|text| text.to_string_lossy().into_owned());
+            |typed: &Option<PathBuf>, variable: &str| typed.clone().or_else(|| value_of(variable).map(PathBuf::from));
+        let text = |variable: &str| value_of(variable).map(|text| text.to_string_lossy().into_owned());
         let for_tls = [
             ("--ca-file", &self.ca_file),
             ("--certificate-file", &self.certificate_file),

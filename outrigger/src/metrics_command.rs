@@ -60,8 +60,8 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         drawn(response, columns) + &histograms::drawn(response, &percentiles, columns)
     })?;
     let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&response, key)).collect();
-    for told in &notes {
-        note(&escaped(told.as_str().unwrap_or_default()));
+    for warning in &notes {
+        note(&escaped(warning.as_str().unwrap_or_default()));
     }
     match list(&response["data"], "result").len() {
         0 if !notes.is_empty() => note("the result is empty"),

@@ -201,8 +201,8 @@ pub(crate) struct RetakeArgs {
 
 impl QueueConnectionArgs {
     fn client(&self) -> Result<QueueClient, Failure> {
-        let said = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-        let url = self.url.clone().or(said).unwrap_or_else(|| URL_DEFAULT.to_owned());
+        let from_environment = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
+        let url = self.url.clone().or(from_environment).unwrap_or_else(|| URL_DEFAULT.to_owned());
         let args = ConnectionArgs {
             url: Some(url),
             token_file: self.token_file.clone(),

@@ -188,8 +188,8 @@ pub(crate) async fn services(args: ServicesArgs) -> Result<(), Failure> {
         if let Some(service) = &args.service {
             let query = format!("service=\"{}\"", service.replace('\\', r"\\").replace('"', r#"\""#));
             let found = why_nothing(&connection, &args.times, &query).await?;
-            if let Some(told) = near_services(found.as_ref()) {
-                note(&told);
+            if let Some(hint) = near_services(found.as_ref()) {
+                note(&hint);
                 return Ok(());
             }
         }

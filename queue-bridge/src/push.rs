@@ -421,8 +421,8 @@ async fn judge(response: Response<Incoming>, end: Instant) -> Outcome {
         }
     };
     basics::ignore_error(tokio::time::timeout_at(end, read).await, "the status says enough");
-    let said: String = String::from_utf8_lossy(&bytes).chars().take(RESPONSE_BYTES_MAX).collect();
-    let error = format!("HTTP {}: {}", status.as_u16(), said.trim()).trim_end_matches(": ").to_owned();
+    let excerpt: String = String::from_utf8_lossy(&bytes).chars().take(RESPONSE_BYTES_MAX).collect();
+    let error = format!("HTTP {}: {}", status.as_u16(), excerpt.trim()).trim_end_matches(": ").to_owned();
     match status {
         StatusCode::UNSUPPORTED_MEDIA_TYPE => Outcome::Refused { error },
         _ => Outcome::Failed { error, delay: retry_after.map(|seconds: u64| Duration::from_secs(seconds.min(3_600))) },

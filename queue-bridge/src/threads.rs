@@ -57,7 +57,7 @@ fn writer(tasks: &Tasks, name: &'static str, work: impl FnOnce() + Send + 'stati
 }
 
 fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &Receiver<()>) {
-    let mut told = None;
+    let mut logged = None;
     while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if let Some(_no_backup) = lock.try_hold()
             && let Err(error) = engine.maintain()
@@ -75,13 +75,13 @@ fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &
             WalState::Refusing { .. } => Some("its write-ahead log is full"),
             WalState::Ok => None,
         };
-        tell_change(&mut told, refuses_for);
+        log_change(&mut logged, refuses_for);
     }
 }
 
 /// Logs each change of state once, instead of each publish that is refused meanwhile.
-fn tell_change(told: &mut Option<&'static str>, refuses_for: Option<&'static str>) {
-    match (std::mem::replace(told, refuses_for), refuses_for) {
+fn log_change(logged: &mut Option<&'static str>, refuses_for: Option<&'static str>) {
+    match (std::mem::replace(logged, refuses_for), refuses_for) {
         (before, Some(reason)) if before != refuses_for => {
             tracing::warn!(reason, "the queue is refusing publishes; consumers can continue");
         }

@@ -104,7 +104,7 @@ fn read_request(stream: &mut TcpStream) -> (String, Vec<u8>) {
 }
 
 #[test]
-fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_told() {
+fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
     const BUSY: &str =
         "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

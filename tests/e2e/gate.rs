@@ -165,7 +165,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
-    fn the_usual_faults_of_the_demo_are_told_as_new_versions() {
+    fn the_usual_faults_of_the_demo_are_reported_as_new_versions() {
         let fleet = Fleet::with_demo("--deploy-every 6");
         fleet.check("outrigger gate stock 1.31.0-b2 --for 6m", 1, "→ postgresql/stock SELECT stock: p");
         fleet.check("outrigger gate payment 2.14.0-b5 --for 6m", 1, "no rounding rule for KRW");
@@ -193,7 +193,7 @@ mod suite_proofs {
     }
 
     #[test]
-    fn the_lasting_faults_of_the_demo_are_told_as_new_versions() {
+    fn the_lasting_faults_of_the_demo_are_reported_as_new_versions() {
         let fleet = Fleet::with_demo("--incident slow-tenant --incident poison-message --deploy-every 12");
         fleet.check("outrigger gate checkout 2.9.1-b3 --for 12m", 1, "slow query took");
         fleet.check("outrigger gate mail 1.2.7-b3 --for 12m", 1, "process orders: ");

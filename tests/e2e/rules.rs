@@ -313,7 +313,7 @@ groups:
     let text = String::from_utf8_lossy(&checked.stdout);
     assert!(checked.status.success(), "{text}{}", String::from_utf8_lossy(&checked.stderr));
     for expected in [
-        "OrdersFail (group cart): 2 fired, 0 only pending\n",
+        "OrdersFail (group cart): 2 fired, 0 pending without firing\n",
         "{order_type=\"gift\"} 2 gift orders failed\n",
         "Quiet (group cart): 0 fired",
     ] {

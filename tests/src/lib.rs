@@ -1,5 +1,5 @@
-//! What the end-to-end tests in `e2e/` stand on: senders, an oracle, a disk whose power can be cut, a tracer that
-//! makes system calls fail, a network whose links can be cut, real senders of others, object stores, a Prometheus, and the
+//! Support code for the end-to-end tests in `e2e/`: senders, an oracle, a disk whose power can be cut, a tracer that
+//! makes system calls fail, a network whose links can be cut, third-party senders, object stores, a Prometheus, and the
 //! commands of the README.
 //!
 //! Start at [`oracle::check_kept`]: it says what "nothing acknowledged is lost" means.

@@ -99,7 +99,7 @@ pub const CLOSE_GRACE: Duration = Duration::from_secs(1);
 /// deadline is often ten seconds, and Envoy's one.
 pub const MEMORY_WAIT: Duration = Duration::from_millis(250);
 /// How often a waiting request checks for free memory.
-pub const MEMORY_LOOK_INTERVAL: Duration = Duration::from_millis(10);
+pub const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Series per metric; further label values are counted under `other`.
 pub const SERIES_PER_METRIC_MAX: usize = 256;
@@ -129,9 +129,9 @@ pub const EXPORT_RESPONSE_BYTES_MAX: usize = 64 * 1024;
 /// Most reasons kept for not being ready.
 pub const HEALTH_REASONS_MAX: usize = 64;
 /// How often an event loop is checked.
-pub const LOOP_LOOK_INTERVAL: Duration = Duration::from_millis(100);
+pub const LOOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// An event loop that stalls for this long is logged.
-pub const LOOP_STALL_TOLD: Duration = Duration::from_millis(500);
+pub const LOOP_STALL_REPORTED: Duration = Duration::from_millis(500);
 /// How often certificate and token files are checked for changes.
 pub const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
 /// How often metrics are sent unless configured otherwise; what OpenTelemetry's SDKs do.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeMetrics};
 use tokio::time::Instant;
 
-use crate::limits::{LOOP_LOOK_INTERVAL, LOOP_STALL_TOLD};
+use crate::limits::{LOOP_CHECK_INTERVAL, LOOP_STALL_REPORTED};
 use crate::metrics::{Histogram, Registry};
 use crate::request_metrics::Metric;
 use crate::tasks::Shutdown;
@@ -22,7 +22,7 @@ pub async fn watch_loop(name: &'static str, registry: Registry, shutdown: Shutdo
     let runtime = Handle::current().metrics();
     let mut watch = LoopWatch::new(name, stalls, runtime.num_workers());
     let begun = Instant::now();
-    let mut planned = begun + LOOP_LOOK_INTERVAL;
+    let mut planned = begun + LOOP_CHECK_INTERVAL;
     loop {
         tokio::select! {
             () = tokio::time::sleep_until(planned) => {}
@@ -31,7 +31,7 @@ pub async fn watch_loop(name: &'static str, registry: Registry, shutdown: Shutdo
         let now = Instant::now();
         let workers = (0..runtime.num_workers()).map(|worker| Progress::of(&runtime, worker));
         watch.look(now - begun, now - planned, workers);
-        planned = now + LOOP_LOOK_INTERVAL;
+        planned = now + LOOP_CHECK_INTERVAL;
     }
 }
 
@@ -55,7 +55,7 @@ impl Progress {
 struct Worker {
     progress: Progress,
     moved: Duration,
-    is_told: bool,
+    is_reported: bool,
 }
 
 struct LoopWatch {
@@ -71,10 +71,10 @@ impl LoopWatch {
 
     /// Checks the loop, `now` after the watch began. A stall is counted when it ends, and logged as soon as it is long.
     fn look(&mut self, now: Duration, late: Duration, workers: impl Iterator<Item = Progress>) {
-        let all_stood = late >= LOOP_LOOK_INTERVAL;
+        let all_stood = late >= LOOP_CHECK_INTERVAL;
         if all_stood {
             self.count(late);
-            if late >= LOOP_STALL_TOLD {
+            if late >= LOOP_STALL_REPORTED {
                 self.tell(late, "all workers");
             }
         }
@@ -85,12 +85,12 @@ impl LoopWatch {
             let is_waiting = progress.pauses % 2 == 1;
             // Time during which the whole loop stalled has been counted already.
             if progress != worker.progress || is_waiting || all_stood {
-                if !all_stood && worker.progress.pauses % 2 == 0 && stood >= 2 * LOOP_LOOK_INTERVAL {
+                if !all_stood && worker.progress.pauses % 2 == 0 && stood >= 2 * LOOP_CHECK_INTERVAL {
                     ended.push(stood);
                 }
-                *worker = Worker { progress, moved: now, is_told: false };
-            } else if stood >= LOOP_STALL_TOLD && !worker.is_told {
-                worker.is_told = true;
+                *worker = Worker { progress, moved: now, is_reported: false };
+            } else if stood >= LOOP_STALL_REPORTED && !worker.is_reported {
+                worker.is_reported = true;
                 is_long = Some(stood);
             }
         }

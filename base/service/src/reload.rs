@@ -35,7 +35,7 @@ pub(crate) struct Reload {
 struct ReloadState {
     in_use: Stamps,
     /// The last version that could not be read, and the error that was reported.
-    told: Option<(Stamps, String)>,
+    reported: Option<(Stamps, String)>,
 }
 
 impl Reload {
@@ -44,7 +44,7 @@ impl Reload {
         // Stamped before reading: what changes meanwhile is read again.
         let in_use = stamps(paths);
         let found = read()?;
-        Ok((found, Reload { state: Mutex::new(ReloadState { in_use, told: None }) }))
+        Ok((found, Reload { state: Mutex::new(ReloadState { in_use, reported: None }) }))
     }
 
     /// Reads the files again when they are not the version in use; `None` when there is nothing new.
@@ -59,16 +59,16 @@ impl Reload {
         }
         match read() {
             Ok(fresh) => {
-                *self.state.lock() = ReloadState { in_use: found, told: None };
+                *self.state.lock() = ReloadState { in_use: found, reported: None };
                 Ok(Some(fresh))
             }
             Err(error) => {
-                let told = Some((found, error.to_string()));
+                let reported = Some((found, error.to_string()));
                 let mut state = self.state.lock();
-                if state.told == told {
+                if state.reported == reported {
                     return Ok(None);
                 }
-                state.told = told;
+                state.reported = reported;
                 Err(error)
             }
         }

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 /// Records asked for at a time: the most that the API gives.
 const PAGE_RECORDS: usize = 5_000;
 /// Pause between two looks at a ledger whose records are still on their way.
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What a search found.
 #[derive(Debug, Clone, PartialEq)]
@@ -130,7 +130,7 @@ pub fn ledger_at_rest_as(
         if begun.elapsed() > deadline {
             return Err(io::Error::other(format!("records are still in flight after {deadline:?}: {own:?}")));
         }
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 

@@ -1,4 +1,4 @@
-//! What tests share, and nothing else: no product code may use it.
+//! Shared code for tests. Product code must not use it.
 //!
 //! Start at [`naive`] for the meaning of a search, at [`generate`] for records and filters made at random, at
 //! [`faulty_disk`] for a crash as a unit test, at [`outrigger_process`] for a test of the real binary.

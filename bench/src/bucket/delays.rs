@@ -17,7 +17,7 @@ const RECORDS: u64 = REQUESTS as u64 * RECORDS_PER_REQUEST;
 const INTERVAL: Duration = Duration::from_millis(23);
 /// Enough that a request never waits for a free connection.
 const SENDERS: usize = 32;
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// From the yes of one collector until the other has counted the request.
 pub(super) fn seen(run: &mut Run<'_>) -> io::Result<()> {
@@ -37,7 +37,7 @@ pub(super) fn seen(run: &mut Run<'_>) -> io::Result<()> {
     };
     let acknowledged = thread::scope(|scope| {
         let sending = scope.spawn(|| (0..REQUESTS).map(send).collect::<io::Result<Vec<Instant>>>());
-        let looked = wait_until("all requests are found", LOOK_INTERVAL, look);
+        let looked = wait_until("all requests are found", POLL_INTERVAL, look);
         sending.join().expect("the sender does not panic").and_then(|times| looked.map(|_| times))
     })?;
     wait_count(&b, RECORDS)?;

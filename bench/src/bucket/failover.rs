@@ -16,7 +16,7 @@ const REQUESTS: usize = 20;
 const RECORDS_PER_REQUEST: u64 = 100;
 /// The rule records the time of its evaluation.
 const RULES: &str = "groups: [{ name: beat, interval: 1s, rules: [{ record: beat, expr: 'vector(time())' }] }]";
-const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) fn measure(run: &mut Run<'_>) -> io::Result<()> {
     let rules = run.dir.path().join("rules.yml");
@@ -53,7 +53,7 @@ pub(super) fn measure(run: &mut Run<'_>) -> io::Result<()> {
 /// Waits until the process shows an evaluation that began after this call.
 fn wait_evaluated(process: &OutriggerProcess) -> io::Result<Instant> {
     let since = now().0 as f64 / 1e9;
-    wait_until("the rules are evaluated", LOOK_INTERVAL, || {
+    wait_until("the rules are evaluated", POLL_INTERVAL, || {
         let page = http_client::get(process.web, "/api/v1/query?query=max(beat)", DEADLINE)?.json()?;
         let newest = page["data"]["result"][0]["value"][1].as_str().and_then(|value| value.parse::<f64>().ok());
         Ok(newest.is_some_and(|newest| newest > since))

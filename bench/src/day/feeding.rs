@@ -24,7 +24,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// A collector that has changed no file and done no work for so long is at rest.
 const QUIET: Duration = Duration::from_secs(5);
 /// Pause between two looks at it.
-pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Processor time from one look to the next that is work; less is looking after itself, and answering our looks.
 pub(crate) const WORK: Duration = Duration::from_millis(30);
 /// How long a machine is woken before it is measured again.
@@ -110,7 +110,7 @@ fn account_at_rest(process: &OutriggerProcess, signal: Signal) -> io::Result<Led
             own if begun.elapsed() > TIMEOUT => {
                 return Err(io::Error::other(format!("records are still in flight: {own:?}")));
             }
-            _ => thread::sleep(LOOK_INTERVAL),
+            _ => thread::sleep(POLL_INTERVAL),
         }
     }
 }
@@ -154,7 +154,7 @@ pub(super) fn wait_rest(
     let mut cpu = cpu_of(process.id())?;
     let mut busy = Instant::now();
     loop {
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(POLL_INTERVAL);
         let (files_now, cpu_now) = (FilesOf::dir(dir)?, cpu_of(process.id())?);
         if files_now != files || cpu_now.saturating_sub(cpu) >= WORK {
             busy = Instant::now();

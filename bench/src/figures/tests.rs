@@ -25,7 +25,7 @@ fn of_fifty_responses_the_third_slowest_is_the_p95() {
 }
 
 #[test]
-fn processor_time_is_told_for_a_million_records() {
+fn processor_time_is_reported_for_a_million_records() {
     assert_eq!(seconds_per_million(Duration::from_secs(60), 10_000_000), 6.0);
     assert_eq!(seconds_per_million(Duration::from_secs(3), 500_000), 6.0);
 }

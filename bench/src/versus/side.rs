@@ -6,7 +6,7 @@
 
 use super::input::Input;
 use super::queries::Language;
-use crate::day::{CONNECTIONS, LOOK_INTERVAL, TIMEOUT, WORK, send};
+use crate::day::{CONNECTIONS, POLL_INTERVAL, TIMEOUT, WORK, send};
 use crate::process::{FilesOf, cpu_of, metric_of, syncs_of};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
@@ -209,7 +209,7 @@ fn wait_until(what: &str, mut is_done: impl FnMut() -> io::Result<bool>) -> io::
         if begun.elapsed() > TIMEOUT {
             return Err(io::Error::other(format!("waited {TIMEOUT:?} for {what}")));
         }
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(POLL_INTERVAL);
     }
     Ok(())
 }

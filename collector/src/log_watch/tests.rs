@@ -14,7 +14,7 @@ fn log(condition: &'static str, used_bytes: u64) -> LogView {
 }
 
 #[test]
-fn a_log_that_refuses_is_told_once_and_so_is_its_recovery() {
+fn a_log_that_refuses_is_reported_once_and_so_is_its_recovery() {
     let mut watch = LogWatch::default();
     assert_eq!(watch.poll(&log("ok", 0)), []);
     assert_eq!(watch.poll(&log("disk_full", 0)), [Notice::LogRefuses { condition: "disk_full" }]);
@@ -25,7 +25,7 @@ fn a_log_that_refuses_is_told_once_and_so_is_its_recovery() {
 }
 
 #[test]
-fn a_limit_that_comes_near_is_told_before_it_is_reached_and_not_again_while_it_hovers() {
+fn a_limit_that_comes_near_is_reported_before_it_is_reached_and_not_again_while_it_hovers() {
     let near = Notice::NearlyFull { used_bytes: 801, limit_bytes: 1_000 };
     let mut watch = LogWatch::default();
     for (used_bytes, is_told) in [(800, false), (801, true), (750, false), (850, false), (600, false), (801, true)] {
@@ -35,7 +35,7 @@ fn a_limit_that_comes_near_is_told_before_it_is_reached_and_not_again_while_it_h
 }
 
 #[test]
-fn lost_entries_are_told_whenever_more_are_found() {
+fn lost_entries_are_reported_whenever_more_are_found() {
     let mut watch = LogWatch::default();
     let mut damaged = log("ok", 0);
     for lost_entries in [3, 5] {

@@ -25,7 +25,7 @@ fn a_collector_that_replays_takes_requests_and_says_that_responses_are_not_whole
 }
 
 #[test]
-fn a_disk_without_room_is_told_before_the_first_request_is_refused() {
+fn a_disk_without_room_is_reported_before_the_first_request_is_refused() {
     let status = |free_bytes| json_of(answer(&ReadinessFacts { is_replaying: false, free_bytes, ..facts(&[]) }));
     let full = status(Some(3 * MIB));
     assert_eq!(full["status"], "degraded");

@@ -48,7 +48,7 @@ async fn get(collector: &Harness, path_and_query: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn fields_and_their_values_are_told_over_head_and_parts() {
+async fn fields_and_their_values_are_reported_over_head_and_parts() {
     let collector = stored().await;
     let response = get(&collector, "fields?since=2h").await;
     let field = |name: &str| response["fields"].as_array().unwrap().iter().find(|field| field["name"] == name).cloned();

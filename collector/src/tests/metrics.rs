@@ -114,7 +114,7 @@ async fn sums_go_on_where_they_were_after_a_power_cut_with_and_without_a_snapsho
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn logs_sent_to_the_path_of_metrics_are_told_where_they_belong() {
+async fn logs_sent_to_the_path_of_metrics_are_reported_where_they_belong() {
     let collector = Harness::start();
     let record = LogRecord { time_unix_nano: now(), ..super::harness::record("hello") };
     let body = super::harness::encoded_request(vec![record]);

@@ -89,7 +89,7 @@ async fn series_that_are_written_here_are_there_after_power_cuts_before_and_afte
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bad_sample_is_told_and_costs_no_other() {
+async fn a_bad_sample_is_reported_and_costs_no_other() {
     let collector = Harness::start();
     let now = now_ms();
     let body = [

@@ -17,7 +17,7 @@ async fn lines(collector: &Harness) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_refused_request_is_told_with_its_sender_its_reason_and_a_remedy() {
+async fn each_refused_request_is_reported_with_its_sender_its_reason_and_a_remedy() {
     let collector = Harness::with_memory(64 * MIB);
     let agent = ("user-agent", "my-exporter/1.2");
     collector.post(&[("content-type", "text/plain"), agent], "x").await;

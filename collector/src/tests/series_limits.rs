@@ -109,7 +109,7 @@ async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_d
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_told() {
+async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_reported() {
     for form in Form::ALL {
         let (collector, time_ms) = (Harness::with_memory(SMALL_BYTES), now_ms());
         let mut told = 0;

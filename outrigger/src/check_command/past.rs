@@ -112,7 +112,7 @@ fn duration(seconds: f64) -> ConfigDuration {
 pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
     let (fired, only_pending, alerts) = (rule.fired, rule.only_pending, &rule.alerts);
     let (name, group) = (escaped(&rule.name), escaped(&rule.group));
-    let mut out = format!("\n{name} (group {group}): {fired} fired, {only_pending} only pending\n");
+    let mut out = format!("\n{name} (group {group}): {fired} fired, {only_pending} pending without firing\n");
     let (step, interval) = (duration(rule.step_seconds), duration(rule.interval_seconds));
     if step != interval {
         out += &format!("  note: evaluated every {step} instead of every {interval}, so short alerts may be missing\n");

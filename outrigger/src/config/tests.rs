@@ -135,7 +135,7 @@ fn halves_of_pairs_are_refused() {
 }
 
 #[test]
-fn quotas_are_off_until_they_are_set_and_errors_in_them_are_told() {
+fn quotas_are_off_until_they_are_set_and_errors_in_them_are_reported() {
     assert!(default_yaml::<OutriggerConfig>().contains("    tenants: {}\n"));
     let text = "\
 collector:

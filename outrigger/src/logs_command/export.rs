@@ -105,9 +105,9 @@ impl End {
                 let SummaryLine::<ExportSummary> { summary } = decode(last)?;
                 summary.cut_short.map(|reason| cut_short_text(&reason, &summary.missing))
             }
-            Format::Csv => line.strip_prefix("# cut short: ").map(|said| {
-                let reason = said.split(';').next().unwrap_or_default();
-                let lacks = said.split(';').filter(|piece| piece.ends_with("may be missing"));
+            Format::Csv => line.strip_prefix("# cut short: ").map(|notice| {
+                let reason = notice.split(';').next().unwrap_or_default();
+                let lacks = notice.split(';').filter(|piece| piece.ends_with("may be missing"));
                 lacks.fold(cut_short_text(reason, &[]), |text, lack| text + ";" + &escaped(lack))
             }),
         };

@@ -69,11 +69,11 @@ pub(super) async fn run(
                 return Err(Failure::unavailable("the collector sent an event that is too long".to_owned()));
             };
             for event in arrived {
-                let told = follower.take(event)?;
-                if let Some(text) = &told.note {
+                let update = follower.take(event)?;
+                if let Some(text) = &update.note {
                     note(text);
                 }
-                if out.print(told.record.iter())?.is_gone() {
+                if out.print(update.record.iter())?.is_gone() {
                     return Ok(());
                 }
             }

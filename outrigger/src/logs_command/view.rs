@@ -86,9 +86,9 @@ fn message(record: &Value, own_message: Option<&Value>) -> String {
             other => escaped(&other.to_string()),
         };
     for key in ["duration", "status", "status_message"] {
-        let told = text_of(record, key);
-        if !told.is_empty() {
-            push(&mut text, format_args!(" {key}={}", escaped(&quoted(told))));
+        let own_text = text_of(record, key);
+        if !own_text.is_empty() {
+            push(&mut text, format_args!(" {key}={}", escaped(&quoted(own_text))));
         }
     }
     if let Some(Value::Object(attributes)) = record.get("attributes") {

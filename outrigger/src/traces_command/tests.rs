@@ -21,7 +21,7 @@ fn a_table_shows_shares_of_errors_beside_their_number() {
 }
 
 #[test]
-fn services_whose_names_are_near_are_told() {
+fn services_whose_names_are_near_are_reported() {
     let nothing = json!({ "near": [{ "asked": "chekout", "found": "checkout" }, { "asked": "chekout", "found": "check\u{1b}[2J" }, { "asked": "chekout", "found": "*chekout*" }] });
     let told = near_services(Some(&no_results(nothing))).unwrap();
     assert!(told.ends_with("similar names: checkout, check\\u{1b}[2J; try: outrigger services 'checkout'"), "{told}");

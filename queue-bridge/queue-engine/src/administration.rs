@@ -121,8 +121,8 @@ fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Subscrip
     let first_deferred = deferred.iter().filter_map(|deferred| deferred.within(0..=u64::MAX).next()).min();
     let oldest = [subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now)];
     let mut counts = subscription.counts;
-    subscription.expired_told = subscription.expired_told.max(counts.expired + unseen.expired);
-    counts.expired = subscription.expired_told;
+    subscription.expired_reported = subscription.expired_reported.max(counts.expired + unseen.expired);
+    counts.expired = subscription.expired_reported;
     SubscriptionView {
         name: subscription.name.clone(),
         settings: subscription.settings.clone(),

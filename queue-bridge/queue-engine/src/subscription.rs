@@ -59,7 +59,7 @@ pub(crate) struct Subscription {
     pub(crate) epoch: u32,
     pub(crate) counts: SubscriptionCounts,
     /// The highest expired count reported so far, so that the count never decreases.
-    pub(crate) expired_told: u64,
+    pub(crate) expired_reported: u64,
     /// Due messages that pulls have examined since none was due. It is not stored.
     pub(crate) due_streak: usize,
     alive: Alive,
@@ -112,7 +112,7 @@ impl Subscription {
             next,
             epoch: 0,
             counts: SubscriptionCounts::default(),
-            expired_told: 0,
+            expired_reported: 0,
             due_streak: 0,
             alive: Alive::default(),
             dead: Dead::default(),

@@ -84,7 +84,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         let (outcome, next) = tokio::select! {
             moved = both.as_mut() => moved,
             error = lost(connection) => match tokio::time::timeout(CLOSE_REASON_WAIT, both).await {
-                Ok((Err(said), next)) => (Err(said), next),
+                Ok((Err(refusal), next)) => (Err(refusal), next),
                 Ok((Ok(_), _)) | Err(_) => (Err(error), Ok(Vec::new())),
             },
         };

@@ -96,8 +96,8 @@ impl RawClient {
         if expected.contains(&field(&frame, 0)?) {
             return Ok(frame);
         }
-        let said = parse_class(&frame[..]).map(|(_, method)| format!("{method:?}")).unwrap_or_default();
-        Err(io::Error::other(format!("the broker refused: {said}")))
+        let description = parse_class(&frame[..]).map(|(_, method)| format!("{method:?}")).unwrap_or_default();
+        Err(io::Error::other(format!("the broker refused: {description}")))
     }
 
     /// Reads the content of the next frame.

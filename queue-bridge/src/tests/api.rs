@@ -111,7 +111,7 @@ fn a_bad_message_of_a_batch_is_refused_alone() {
 }
 
 #[test]
-fn an_error_of_the_caller_is_told_with_what_to_do() {
+fn an_error_of_the_caller_is_reported_with_what_to_do() {
     let bridge = Harness::new();
     bridge.publish(&[], "a");
     let of_topic = "/api/v1/queue/topics/orders";

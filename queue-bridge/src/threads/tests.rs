@@ -31,10 +31,10 @@ fn a_full_disk_is_logged_when_it_begins_and_ends_and_not_for_each_publish() {
     tracing::subscriber::with_default(records.clone(), || {
         let mut told = None;
         for _ in 0..5 {
-            tell_change(&mut told, Some("the disk is nearly full"));
+            log_change(&mut told, Some("the disk is nearly full"));
             assert_eq!(ApiError::from(QueueError::DiskFull).code(), "disk_full");
         }
-        tell_change(&mut told, None);
+        log_change(&mut told, None);
     });
     assert_eq!(records.0.load(Ordering::Relaxed), 2);
 }

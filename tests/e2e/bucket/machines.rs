@@ -33,7 +33,7 @@ const NAMES: [&str; 3] = ["a", "b", "c"];
 const OTLP: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 4318);
 /// An exporter waits this long for a response. A collector that cannot reach the bucket refuses only later.
 const EXPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const SOAK_FAULTS: u64 = 40;
 /// In a soak, one fault in four lasts this long: its collector then counts as silent, and its connections have timed out.
 const LONG_FAULT: Duration = Duration::from_secs(20);
@@ -209,7 +209,7 @@ impl Machines {
                 }
                 panic!("waited in vain for {awaited}: {objection}");
             }
-            thread::sleep(LOOK_INTERVAL);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }

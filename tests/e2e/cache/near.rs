@@ -71,7 +71,7 @@ mod suite_redis {
     }
 
     #[test]
-    fn when_a_server_is_full_or_comes_back_empty_clients_are_told_the_truth() {
+    fn when_a_server_is_full_or_comes_back_empty_clients_are_reported_the_truth() {
         let address = reserve_address().unwrap();
         let server = RedisServer::with(address, &["--maxmemory", "4mb", "--maxmemory-policy", "noeviction"]);
         let (_dir, cache) = before(address);

@@ -42,7 +42,7 @@ fn ask(web: SocketAddr, path: &str, token: &str) -> (u16, Value) {
 }
 
 #[test]
-fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_told() {
+fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_reported() {
     let [here, there] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     let other = whole(there.path(), "");
     let mut plan = ProcessPlan::in_dir(here.path());

@@ -152,9 +152,9 @@ pub(super) fn check(
         }
     }
     if architecture.is_native() {
-        let said = files::output(files::program(binary).arg("--version"))?;
-        if said.trim() != format!("outrigger {}", release.version) {
-            return Err(Failure::Refused(format!("{file} is {}, not {}", said.trim(), release.version)));
+        let printed = files::output(files::program(binary).arg("--version"))?;
+        if printed.trim() != format!("outrigger {}", release.version) {
+            return Err(Failure::Refused(format!("{file} is {}, not {}", printed.trim(), release.version)));
         }
     }
     Ok(())

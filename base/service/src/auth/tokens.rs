@@ -204,7 +204,7 @@ impl TokenFile {
 fn read(path: &Path) -> Result<Vec<Entry>, ValidationErrors> {
     refuse_if_public(path)?;
     let config: TokensConfig =
-        config::load_edited(path, with_one_heading).map_err(|errors| errors.reworded(told_of_tokens))?;
+        config::load_edited(path, with_one_heading).map_err(|errors| errors.reworded(reword_for_tokens))?;
     let entries = config.tokens.into_iter().map(|token| Entry {
         name: token.name.into(),
         hashes: token.hashes.iter().take(TOKEN_HASHES_MAX).filter_map(|hash| parse_hash(hash)).collect(),
@@ -230,7 +230,7 @@ fn with_one_heading(text: String) -> String {
 
 /// Adds the form of an entry to an error, and hides a token that was written in place of its hash: errors go to
 /// consoles and to the log.
-fn told_of_tokens(error: &mut ValidationError) {
+fn reword_for_tokens(error: &mut ValidationError) {
     match error.key.rsplit_once('.').map_or(error.key.as_str(), |(_, last)| last) {
         "hashes" => HASHES_ALLOWED.clone_into(&mut error.allowed),
         last if last.starts_with("hashes[") => HASH_ALLOWED.clone_into(&mut error.allowed),

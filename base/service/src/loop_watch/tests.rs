@@ -5,7 +5,7 @@ use testkit::{DEADLINE, eventually_async};
 use super::*;
 use crate::tasks::Tasks;
 
-const LOOK: Duration = LOOP_LOOK_INTERVAL;
+const LOOK: Duration = LOOP_CHECK_INTERVAL;
 
 fn registry_and_watch(workers: usize) -> (Registry, LoopWatch) {
     let registry = Registry::new();

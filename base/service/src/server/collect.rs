@@ -13,7 +13,7 @@ use http_body::Body;
 use http_body_util::BodyExt;
 use tokio::time::{Instant, sleep};
 
-use crate::limits::{MEMORY_LOOK_INTERVAL, MEMORY_WAIT};
+use crate::limits::{MEMORY_POLL_INTERVAL, MEMORY_WAIT};
 
 /// The two limits of a body.
 #[derive(Debug, Clone)]
@@ -73,7 +73,7 @@ impl BodyLimits {
             if Instant::now() >= give_up_at {
                 return Err(CollectError::Memory { limit_bytes: self.budget.limit_bytes() });
             }
-            sleep(MEMORY_LOOK_INTERVAL).await;
+            sleep(MEMORY_POLL_INTERVAL).await;
         }
     }
 

@@ -207,7 +207,7 @@ fn a_panic_of_a_worker_is_a_line_and_no_end() {
 }
 
 #[test]
-fn the_panic_that_ends_the_process_is_told_even_after_many_that_did_not() {
+fn the_panic_that_ends_the_process_is_reported_even_after_many_that_did_not() {
     let output = child("many");
     assert_eq!(output.status.code(), Some(ExitCode::Internal.number()));
     let told: Vec<String> =

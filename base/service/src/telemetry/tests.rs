@@ -446,7 +446,7 @@ fn check_flood_is_dropped(endpoint: SocketAddr) {
 
 /// Inside a runtime, as `main` starts it.
 #[tokio::test]
-async fn a_wrong_endpoint_or_file_is_told_at_the_start() {
+async fn a_wrong_endpoint_or_file_is_reported_at_the_start() {
     for endpoint in ["https:", "ftp://a:1", "http://a:1/v1/logs"] {
         let error = assemble(&config(endpoint, true), Box::new(std::io::sink()), false, Arc::new(SystemClock::new()))
             .unwrap_err();

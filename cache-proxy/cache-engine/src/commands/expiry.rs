@@ -164,11 +164,11 @@ pub(super) fn pexpiretime(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
 fn tell_time(call: &mut Call<'_, '_, '_>, say: impl Fn(u64, u64) -> u64) -> Result<(), Stop> {
     let now = call.ctx.now_ms;
     let key = call.key();
-    let told = match call.db.peek(call.ctx, key).map(|entry| entry.expires_at) {
+    let remaining = match call.db.peek(call.ctx, key).map(|entry| entry.expires_at) {
         None => -2,
         Some(NEVER) => -1,
         Some(expires_at) => i64::try_from(say(expires_at, now)).unwrap_or(i64::MAX),
     };
-    call.reply.integer(told);
+    call.reply.integer(remaining);
     Ok(())
 }

@@ -6,7 +6,7 @@ use crate::context::{Subscriptions, TrackingSettings};
 use crate::database::Entry;
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
-use crate::limits::HOT_KEYS_LOOKED_AT;
+use crate::limits::HOT_KEYS_SAMPLED;
 use crate::value::Value;
 use crate::weight::Weigh;
 use resp::{Protocol, Request};
@@ -156,15 +156,15 @@ impl Engine {
         let keys = all.flat_map(|database| database.keys().iter().map(|(key, entry)| (database.id.0, key, entry)));
         let live = keys.filter(|(_, _, entry)| entry.expires_at > self.ctx.now_ms);
         let frequency = |entry: &Entry| entry.frequency(self.ctx.now_s);
-        let mut found: Vec<_> = live.take(HOT_KEYS_LOOKED_AT).collect();
+        let mut found: Vec<_> = live.take(HOT_KEYS_SAMPLED).collect();
         found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((frequency(entry), entry.seen_s)));
-        let told = found.into_iter().take(most).map(|(database, key, entry)| HotKey {
+        let hottest = found.into_iter().take(most).map(|(database, key, entry)| HotKey {
             key: key.to_vec(),
             database,
             kind: entry.value.kind(),
             frequency: frequency(entry),
             bytes: entry.weight(),
         });
-        told.collect()
+        hottest.collect()
     }
 }

@@ -329,8 +329,8 @@ impl Session {
         let client = client.filter(|client| client.is_of(&self.tenant));
         let mut bytes = Vec::new();
         let is_waiting = client.as_ref().is_some_and(|client| {
-            let mut told = Reply::new(&mut bytes, protocol_of(client));
-            turn.engine.stop_waiting(client.id, &mut told)
+            let mut waiter_reply = Reply::new(&mut bytes, protocol_of(client));
+            turn.engine.stop_waiting(client.id, &mut waiter_reply)
         });
         if let (true, Some(client)) = (is_waiting, client) {
             if is_error {

@@ -22,7 +22,7 @@ use crate::tenant_label::TENANT_LABEL;
 use basics::error_chain;
 use bodies::{for_alertmanager, for_webhook};
 use bytes::Bytes;
-use chat::Heard;
+use chat::Notified;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
@@ -158,7 +158,7 @@ struct UnsentAlerts {
     /// How long the last response asked to wait.
     retry_after: Duration,
     /// Empty unless the receiver is a chat.
-    heard: Heard,
+    announced: Notified,
     refused: Refused,
     counts: AlertCounts,
 }
@@ -178,13 +178,13 @@ impl UnsentAlerts {
         self.validity = news.validity;
         self.external_url.clone_from(&news.external_url);
         let mut dropped = 0;
-        for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.heard.select(chat, news)) {
+        for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.announced.select(chat, news)) {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
                 self.alerts.insert(alert.labels.clone(), alert.clone());
                 if chat.is_some() {
-                    self.heard.note(alert, news);
+                    self.announced.note(alert, news);
                 }
             }
         }
@@ -196,8 +196,8 @@ impl UnsentAlerts {
     fn withhold(&mut self, silenced: &[Alert], news: &AlertBatch) {
         for alert in silenced {
             match self.alerts.remove(&alert.labels) {
-                Some(waiting) => self.heard.forget(&waiting),
-                None => self.heard.prolong(alert, news),
+                Some(waiting) => self.announced.forget(&waiting),
+                None => self.announced.prolong(alert, news),
             }
         }
     }
@@ -213,9 +213,9 @@ impl UnsentAlerts {
     }
 
     /// Removes the alerts that were sent, unless they have a newer state.
-    fn forget(&mut self, told: &[Alert]) {
-        for alert in told {
-            if self.alerts.get(&alert.labels).is_some_and(|newest| newest.told_ms() == alert.told_ms()) {
+    fn forget(&mut self, delivered: &[Alert]) {
+        for alert in delivered {
+            if self.alerts.get(&alert.labels).is_some_and(|newest| newest.sent_ms() == alert.sent_ms()) {
                 self.alerts.remove(&alert.labels);
             }
         }
@@ -285,7 +285,7 @@ impl Notifier {
 
     /// Sends until rule evaluation ends. Requests in flight are abandoned soon after `shutdown`.
     pub async fn run(mut self, shutdown: Shutdown) {
-        let told = async {
+        let sending = async {
             let all = || self.receivers.iter().cloned();
             let mut telling: JoinSet<()> = all().map(|receiver| receiver.run(self.silences.clone())).collect();
             let managers = all().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
@@ -318,7 +318,7 @@ impl Notifier {
             tokio::time::sleep(STOP_GRACE).await;
         };
         tokio::select! {
-            () = told => {}
+            () = sending => {}
             () = given_up => tracing::info!("unsent alerts are sent after the next start, if they still fire"),
         }
     }
@@ -367,14 +367,14 @@ impl Receiver {
                 if !silenced.is_empty() {
                     let mut unsent = self.unsent();
                     unsent.forget(&silenced);
-                    silenced.iter().for_each(|alert| unsent.heard.forget(alert));
+                    silenced.iter().for_each(|alert| unsent.announced.forget(alert));
                     continue;
                 }
             }
             let receiver = self.name.as_str();
-            let told = self.tell(&alerts, timeout).await;
-            let was_away = std::mem::replace(&mut self.unsent().is_away, told.is_err());
-            match told {
+            let delivery = self.tell(&alerts, timeout).await;
+            let was_away = std::mem::replace(&mut self.unsent().is_away, delivery.is_err());
+            match delivery {
                 Ok(()) => {
                     if was_away {
                         tracing::info!(receiver, "alert delivery has resumed");
@@ -506,14 +506,14 @@ impl Receiver {
             Ok(Ok(response)) => {
                 let (http::response::Parts { status, headers, .. }, mut body) = response.into_parts();
                 let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
-                let mut said = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
-                said.truncate(RESPONSE_BYTES_MAX);
+                let mut excerpt = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
+                excerpt.truncate(RESPONSE_BYTES_MAX);
                 if !status.is_success() {
-                    self.unsent().retry_after = retry_after(&headers, &said);
+                    self.unsent().retry_after = retry_after(&headers, &excerpt);
                 }
-                let said = without_secrets(String::from_utf8_lossy(&said).into_owned(), &self.url);
-                let said = &said[..said.floor_char_boundary(REASON_BYTES_MAX)];
-                heard(status, format!("{status} {said}").trim_end().to_owned())
+                let excerpt = without_secrets(String::from_utf8_lossy(&excerpt).into_owned(), &self.url);
+                let excerpt = &excerpt[..excerpt.floor_char_boundary(REASON_BYTES_MAX)];
+                outcome_of(status, format!("{status} {excerpt}").trim_end().to_owned())
             }
             Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
             Err(_) => SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs())),
@@ -546,7 +546,7 @@ fn retry_after(headers: &HeaderMap, body: &[u8]) -> Duration {
 }
 
 /// Classifies a response. An operator can fix a wrong token or path, so those are retried.
-fn heard(status: StatusCode, reason: String) -> SendOutcome {
+fn outcome_of(status: StatusCode, reason: String) -> SendOutcome {
     match status.as_u16() {
         200..=299 => SendOutcome::Yes,
         400 | 413 | 415 | 422 => SendOutcome::Refused(reason),

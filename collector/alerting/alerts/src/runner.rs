@@ -425,7 +425,7 @@ impl Evaluator {
             alert.labels = self.book.sent_labels(tenant_name, &alert.labels);
             alert
         };
-        let (alerts, external_url) = (evaluated.told.into_iter().map(labelled).collect(), self.external.url.clone());
+        let (alerts, external_url) = (evaluated.to_send.into_iter().map(labelled).collect(), self.external.url.clone());
         Some((AlertBatch { alerts, validity: group.validity(), external_url }, evaluated.is_changed))
     }
 

@@ -26,7 +26,7 @@ pub struct Alert {
     /// When its series first went missing, while the alert keeps firing.
     pub(crate) missing_ms: Option<i64>,
     /// When it was last sent.
-    pub(crate) told_ms: Option<i64>,
+    pub(crate) sent_ms: Option<i64>,
 }
 
 /// The state of an alert.
@@ -55,11 +55,11 @@ impl AlertState {
 }
 
 /// How long the end of an alert keeps being sent.
-const END_TOLD_MS: i64 = 15 * 60_000;
+const END_RESENT_MS: i64 = 15 * 60_000;
 /// How long the end of an alert is saved while a receiver has not accepted all alerts.
 const END_KEPT_MS: i64 = 24 * 3_600_000;
 /// The interval at which a firing alert is resent.
-pub(crate) const TOLD_AGAIN_MS: i64 = 60_000;
+pub(crate) const RESEND_INTERVAL_MS: i64 = 60_000;
 
 impl Alert {
     /// A firing alert with these labels, which are also its annotations, to try a template on.
@@ -74,13 +74,13 @@ impl Alert {
             link: None,
             earliest_ms: 0,
             missing_ms: None,
-            told_ms: None,
+            sent_ms: None,
         }
     }
 
     /// When it was last sent, in milliseconds; when it became active if it never was.
-    pub fn told_ms(&self) -> i64 {
-        self.told_ms.unwrap_or(self.active_ms)
+    pub fn sent_ms(&self) -> i64 {
+        self.sent_ms.unwrap_or(self.active_ms)
     }
 
     /// See [`fingerprint`].
@@ -133,18 +133,18 @@ impl Alert {
     pub(crate) fn is_expired(&self, now_ms: i64, is_receiver_behind: bool) -> bool {
         let AlertState::Resolved { at_ms } = self.state else { return false };
         // After a restart it is unknown whether the end was delivered, so it is sent once more however old it is.
-        self.told_ms.is_some()
-            && now_ms.saturating_sub(at_ms) >= if is_receiver_behind { END_KEPT_MS } else { END_TOLD_MS }
+        self.sent_ms.is_some()
+            && now_ms.saturating_sub(at_ms) >= if is_receiver_behind { END_KEPT_MS } else { END_RESENT_MS }
     }
 
     /// Whether it must be sent now.
     pub(crate) fn is_due(&self, now_ms: i64) -> bool {
-        let is_told_lately = self.told_ms.is_some_and(|told| now_ms.saturating_sub(told) < TOLD_AGAIN_MS);
+        let is_sent_recently = self.sent_ms.is_some_and(|sent| now_ms.saturating_sub(sent) < RESEND_INTERVAL_MS);
         match self.state {
             AlertState::Pending => false,
-            AlertState::Firing => !is_told_lately,
+            AlertState::Firing => !is_sent_recently,
             AlertState::Resolved { at_ms } => {
-                self.told_ms.is_none_or(|told| told < at_ms) || !(is_told_lately || self.is_expired(now_ms, false))
+                self.sent_ms.is_none_or(|sent| sent < at_ms) || !(is_sent_recently || self.is_expired(now_ms, false))
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Rules that are evaluated one after the other.
 
-use crate::alert::{Alert, AlertState, TOLD_AGAIN_MS, millis};
+use crate::alert::{Alert, AlertState, RESEND_INTERVAL_MS, millis};
 use crate::limits::{ENDED_ALERTS_MAX, LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
@@ -107,7 +107,7 @@ pub(crate) struct History {
 #[derive(Debug, Default)]
 pub struct Evaluated {
     /// Alerts to send now.
-    pub told: Vec<Alert>,
+    pub to_send: Vec<Alert>,
     /// Rules that could not be evaluated: their names, and why. Only new failures are listed.
     pub failed: Vec<(String, String)>,
     /// Like `failed`, for rules whose alerts have an error text in place of a label or an annotation.
@@ -214,7 +214,7 @@ impl Group {
             (state.error, state.template_error) = (error, expander.failure);
         }
         self.rules = rules;
-        evaluated.told = self.take_due(now_ms);
+        evaluated.to_send = self.take_due(now_ms);
         evaluated.is_changed = self.digest() != before;
         self.evaluated_ms = now_ms;
         evaluated
@@ -232,18 +232,18 @@ impl Group {
     fn take_due(&mut self, now_ms: i64) -> Vec<Alert> {
         let due = self.alerts().filter(|alert| alert.is_due(now_ms));
         let names: BTreeSet<String> = due.map(|alert| alert.labels.get("alertname").to_owned()).collect();
-        let mut told = Vec::new();
+        let mut to_send = Vec::new();
         for state in self.rules.iter_mut().filter(|state| names.contains(state.rule.name())) {
             let links = state.rule.query.as_ref().ok().map(Links::of);
             for alert in state.history.alerts.values_mut() {
                 if alert.state == AlertState::Firing || alert.is_due(now_ms) {
-                    alert.told_ms = Some(now_ms);
+                    alert.sent_ms = Some(now_ms);
                     let link = links.as_ref().map(|links| links.path(alert, now_ms));
-                    told.push(Alert { link, ..alert.clone() });
+                    to_send.push(Alert { link, ..alert.clone() });
                 }
             }
         }
-        told
+        to_send
     }
 
     pub(crate) fn alerts(&self) -> impl Iterator<Item = &Alert> {
@@ -284,7 +284,7 @@ impl Group {
 
     /// How long a receiver may consider an alert valid without an update.
     pub fn validity(&self) -> Duration {
-        4 * self.interval.max(Duration::from_millis(TOLD_AGAIN_MS.unsigned_abs()))
+        4 * self.interval.max(Duration::from_millis(RESEND_INTERVAL_MS.unsigned_abs()))
     }
 }
 
@@ -334,7 +334,7 @@ impl History {
         let mut ends: Vec<i64> = self.alerts.values().filter_map(end_of).collect();
         let Some(place) = ends.len().checked_sub(ENDED_ALERTS_MAX) else { return };
         let oldest_ms = *ends.select_nth_unstable(place).1;
-        self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.told_ms.is_none());
+        self.alerts.retain(|_, alert| end_of(alert).is_none_or(|at_ms| at_ms >= oldest_ms) || alert.sent_ms.is_none());
     }
 
     pub(crate) fn extend_grace(&mut self, until_ms: i64) {
@@ -359,7 +359,7 @@ impl History {
             }
             if is_in_grace && alert.is_active() {
                 // It may have ended during the downtime, so it is not announced again yet.
-                alert.told_ms = alert.fired_ms.and(alert.told_ms.or(Some(now_ms)));
+                alert.sent_ms = alert.fired_ms.and(alert.sent_ms.or(Some(now_ms)));
                 return true;
             }
             alert.miss(rule, now_ms)
@@ -376,7 +376,7 @@ impl History {
                 link: None,
                 earliest_ms: now_ms,
                 missing_ms: None,
-                told_ms: None,
+                sent_ms: None,
             });
             (alert.value, alert.annotations) = (value, annotations);
             alert.see(rule, now_ms);

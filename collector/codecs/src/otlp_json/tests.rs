@@ -312,7 +312,7 @@ fn json_from_which_nothing_was_understood_is_told_what_is_meant() {
 }
 
 #[test]
-fn unknown_fields_are_told_only_when_they_resemble_a_name_or_explain_why_there_is_no_record() {
+fn unknown_fields_are_reported_only_when_they_resemble_a_name_or_explain_why_there_is_no_record() {
     let warnings = |fields: &str| transcode(&around(fields)).unwrap().1.warnings;
     assert!(warnings(r#""trace_id":"00""#)[0].contains("traceId"));
     assert!(warnings(r#""SeverityText":"INFO""#)[0].contains("severityText"));

@@ -178,7 +178,7 @@ fn a_broken_record_is_rejected_alone() {
 }
 
 #[test]
-fn traces_and_metrics_are_told_their_path() {
+fn traces_and_metrics_are_reported_their_path() {
     // ResourceSpans and ResourceMetrics begin as ResourceLogs do, and their spans and metrics with an id and a name.
     for first in [nest(0x0a, &[7; 16]), nest(0x0a, b"requests")] {
         let error = validation_of(&around(&nest(0x12, &first))).unwrap_err();

@@ -95,7 +95,7 @@ fn a_value_too_deep_in_an_event_rejects_its_span_alone() {
 }
 
 #[test]
-fn logs_sent_as_traces_are_told_where_they_belong() {
+fn logs_sent_as_traces_are_reported_where_they_belong() {
     let logs = seed("otlp_logs_protobuf", "one_record");
     let error = validate(&logs, &limits(), Timestamp(0)).unwrap_err();
     assert!(matches!(error, CodecError::NoSpans(_)), "{error}");

@@ -396,7 +396,7 @@ impl Ingest {
         let cost = Cost { bytes: plain_bytes, records: u64::from(validation.received) };
         self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
 
-        let told = message_for_sender(self.signal, &validation, &json_remarks);
+        let for_sender = message_for_sender(self.signal, &validation, &json_remarks);
         let request = ValidatedRequest { format, coding, raw, message, validation };
         let (ValidatedRequest { format, coding, raw, message, validation }, left_out, by_rule) = match rules {
             None => (request, None, RuleCounts::default()),
@@ -417,7 +417,7 @@ impl Ingest {
             received: validation.received,
             head_bytes: validation.head_bytes,
             rejections: validation.rejected,
-            message: told,
+            message: for_sender,
             has_untimed: validation.has_untimed,
             is_doubtful: false,
             written: validation.written,

@@ -131,7 +131,7 @@ impl StoreWriter {
             step: WriteStep::default(),
             step_bytes: 0,
             step_bytes_max: if reader.follows_panic() { 0 } else { WRITER_STEP_BYTES },
-            is_patient: true,
+            waits_for_memory: true,
             spill: self.routes.iter().find_map(SignalRoute::spill),
             verdicts: VerdictReader::default(),
         };
@@ -420,7 +420,7 @@ struct Replay<'a> {
     step_bytes: u64,
     step_bytes_max: u64,
     /// No wait for memory has timed out so far.
-    is_patient: bool,
+    waits_for_memory: bool,
     /// `None` without a store for metrics.
     spill: Option<Spill<'a>>,
     verdicts: VerdictReader,
@@ -569,8 +569,8 @@ impl Replay<'_> {
             }
             let uncharged_bytes: u64 = self.writer.routes.iter().map(|route| route.destination.uncharged_bytes()).sum();
             let may_overdraw = uncharged_bytes < budget.limit_bytes() / OVERDRAFT_SHARE_OF_BUDGET;
-            if may_overdraw && (!self.is_patient || waited >= memory.ingest.settings.replay_memory_wait) {
-                self.is_patient = false;
+            if may_overdraw && (!self.waits_for_memory || waited >= memory.ingest.settings.replay_memory_wait) {
+                self.waits_for_memory = false;
                 return Ok(());
             }
             if waited.is_zero() {

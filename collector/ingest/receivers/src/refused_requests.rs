@@ -83,9 +83,9 @@ impl Sender {
         let tenant = caller.map_or_else(TenantName::default_tenant, |caller| caller.tenant.clone());
         // Exporters only use POST, and never these paths.
         let is_browser = method == Method::GET && matches!(uri.path(), "/" | "/favicon.ico");
-        let is_told = !is_browser && !caller.is_some_and(Caller::is_own);
+        let is_listed = !is_browser && !caller.is_some_and(Caller::is_own);
         Sender {
-            tenant: is_told.then_some(tenant),
+            tenant: is_listed.then_some(tenant),
             address: caller
                 .map(|caller| caller.peer)
                 .or(connection.map(|connection| connection.peer))

@@ -36,7 +36,7 @@ proptest! {
 }
 
 #[test]
-fn a_costly_search_reports_in_small_pieces_and_ends_when_it_is_told() {
+fn a_costly_search_reports_in_small_pieces_and_ends_when_it_is_reported() {
     let text = format!("é{}", "ab".repeat(500_000));
     // By the DFA, and by the NFA.
     for expression in ["(a)[ab]{3000}c", r"(a)[ab]{3000}\bc"] {

@@ -7,7 +7,7 @@ use super::bitmap::RowBitmap;
 use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
-use super::value_test::{Looked, ValueTest, WORK_PER_VALUE};
+use super::value_test::{Prefiltered, ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
 use std::cell::OnceCell;
@@ -94,21 +94,21 @@ impl ValueTest for EqualsTest {
         may_hold_all(self.variable_keys.get_or_init(|| variable_keys(&self.text)))
     }
 
-    fn look(
+    fn prefilter_column(
         &self,
         column: &StringArray,
         start: usize,
         candidates: RowBitmap,
         guard: &QueryGuard,
-    ) -> Result<Looked, Stop> {
+    ) -> Result<Prefiltered, Stop> {
         if column.value_data().len() > column.len() * SHORT_BYTES_MAX {
-            return Ok(Looked { passed: RowBitmap::EMPTY, open: candidates });
+            return Ok(Prefiltered { passed: RowBitmap::EMPTY, open: candidates });
         }
         guard.spend(candidates.count() * WORK_PER_VALUE)?;
         // Ids and names mostly differ at their ends.
         let last = self.text.as_bytes().last();
         let is_equal = |text: &str| text.as_bytes().last() == last && self.text(text);
-        Ok(Looked { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: RowBitmap::EMPTY })
+        Ok(Prefiltered { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: RowBitmap::EMPTY })
     }
 
     fn memo(&self) -> Option<&Memo> {

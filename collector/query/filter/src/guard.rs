@@ -2,7 +2,7 @@
 
 use crate::cut_short::CutShort;
 use crate::error::QueryError;
-use crate::limits::{GROUPS_PER_WORKER, LET_OTHERS_EVERY, SLICE_RECORDS, WORK_PER_LOOK};
+use crate::limits::{GROUPS_PER_WORKER, LET_OTHERS_EVERY, SLICE_RECORDS, WORK_PER_CHECK};
 use crate::series_guard::SeriesGuard;
 use crate::worker_pool::{Alone, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
@@ -143,7 +143,7 @@ impl QueryGuard {
     #[inline]
     pub fn spend(&self, work: usize) -> Result<(), Stop> {
         let done = self.work.get().saturating_add(work);
-        if done < WORK_PER_LOOK {
+        if done < WORK_PER_CHECK {
             self.work.set(done);
             return Ok(());
         }

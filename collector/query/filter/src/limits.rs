@@ -9,7 +9,7 @@ pub const SLICE_RECORDS: usize = 1_024;
 /// Work between two checks of the clock and the caller, in bytes of text or comparisons of values. The slowest operator
 /// does about 50 per microsecond, so a check comes within two milliseconds, or within the 20 that it needs for one text
 /// of 1 MiB.
-pub const WORK_PER_LOOK: usize = 64 * 1_024;
+pub const WORK_PER_CHECK: usize = 64 * 1_024;
 
 /// How often a query yields the processor.
 pub(crate) const LET_OTHERS_EVERY: Duration = Duration::from_millis(1);

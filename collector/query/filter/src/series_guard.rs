@@ -1,6 +1,6 @@
 //! Queries about series run under the same limits as those about records: a deadline, memory, and a waiting caller.
 
-use crate::limits::WORK_PER_LOOK;
+use crate::limits::WORK_PER_CHECK;
 use crate::worker_pool::{Job, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
 use model::{QueryWatch, SeriesError};
@@ -65,7 +65,7 @@ impl QueryWatch for SeriesGuard {
         }
         // A sample is one or two numbers, about as much work as eight bytes of text.
         let work = samples.saturating_mul(8);
-        if self.worked.fetch_add(work, Ordering::Relaxed).saturating_add(work) < WORK_PER_LOOK {
+        if self.worked.fetch_add(work, Ordering::Relaxed).saturating_add(work) < WORK_PER_CHECK {
             return Ok(());
         }
         self.worked.store(0, Ordering::Relaxed);

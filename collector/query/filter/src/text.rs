@@ -16,7 +16,7 @@ use super::number::Number;
 use super::prefilter::{Prefilter, Sight};
 use super::regex::{self, Automaton, Required};
 use super::strings::any_string;
-use super::value_test::{Looked, ValueTest};
+use super::value_test::{Prefiltered, ValueTest};
 use super::wildcard::WildcardMatcher;
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
@@ -209,27 +209,27 @@ impl ValueTest for TextTest {
         self.prefilter.visit(strings, 0..strings.len(), guard, visit)
     }
 
-    fn look(
+    fn prefilter_column(
         &self,
         column: &StringArray,
         start: usize,
         candidates: RowBitmap,
         guard: &QueryGuard,
-    ) -> Result<Looked, Stop> {
-        let mut looked = Looked { passed: RowBitmap::EMPTY, open: candidates };
+    ) -> Result<Prefiltered, Stop> {
+        let mut result = Prefiltered { passed: RowBitmap::EMPTY, open: candidates };
         let span = candidates.span();
         if candidates.count() * SPARSE_CANDIDATES < span.len() {
-            return Ok(looked);
+            return Ok(result);
         }
-        looked.open = RowBitmap::EMPTY;
+        result.open = RowBitmap::EMPTY;
         self.prefilter.visit(column, start + span.start..start + span.end, guard, |text, sight| {
             match sight {
-                Sight::Certain => looked.passed.set(text - start),
-                Sight::Possible => looked.open.set(text - start),
+                Sight::Certain => result.passed.set(text - start),
+                Sight::Possible => result.open.set(text - start),
             }
             Ok(())
         })?;
-        Ok(Looked { passed: looked.passed.and(candidates), open: looked.open.and(candidates) })
+        Ok(Prefiltered { passed: result.passed.and(candidates), open: result.open.and(candidates) })
     }
 }
 

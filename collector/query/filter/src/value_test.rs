@@ -97,20 +97,20 @@ pub(crate) trait ValueTest {
     }
 
     /// Prefilters the strings of the candidates, the first of which is at `start`. Most operators have no prefilter.
-    fn look(
+    fn prefilter_column(
         &self,
         _column: &StringArray,
         _start: usize,
         candidates: RowBitmap,
         _guard: &QueryGuard,
-    ) -> Result<Looked, Stop> {
-        Ok(Looked { passed: RowBitmap::EMPTY, open: candidates })
+    ) -> Result<Prefiltered, Stop> {
+        Ok(Prefiltered { passed: RowBitmap::EMPTY, open: candidates })
     }
 }
 
 /// The result of prefiltering many strings.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Looked {
+pub(crate) struct Prefiltered {
     /// Those that pass.
     pub(crate) passed: RowBitmap,
     /// Those that may pass; each is then tested exactly.
@@ -142,7 +142,7 @@ pub(crate) fn texts_that_pass(
 ) -> Result<RowBitmap, Stop> {
     let column = texts.texts;
     let start = slice.rows().start - texts.first;
-    let Looked { passed, open } = test.look(column, start, candidates, guard)?;
+    let Prefiltered { passed, open } = test.prefilter_column(column, start, candidates, guard)?;
     let others = open.try_retain(|row| {
         let text = column.value(start + row);
         guard.spend(WORK_PER_VALUE + text.len())?;

@@ -1,6 +1,5 @@
-//! Draws conclusions from records: how services are doing and which calls which, what went wrong and where, which way a
-//! request took, whether a new version is worse, what a selection has in common,
-//! why a search found nothing, and which names there are.
+//! Analyses records: service health, the service graph, findings, the path of a request, deployment gates, comparisons,
+//! explanations of empty results, and the search for names.
 //!
 //! All reading goes through the scan of `executor`, so its rules on deadlines, memory and damage hold here too.
 //!

@@ -83,7 +83,7 @@ pub fn nothing(
     let guard = &guard.sooner(NOTHING_TIME);
     let mut result = NoResultsReport::default();
     let mut reader = SnapshotReader { snapshot, guard, flaw: None };
-    let stopped = match look(&mut reader, request, &mut result) {
+    let stopped = match diagnose(&mut reader, request, &mut result) {
         Ok(()) => None,
         Err(Interrupted::Stopped(stop)) => Some(stop.cut_short()?),
         Err(Interrupted::Failed(error)) => return Err(error),
@@ -111,7 +111,7 @@ struct SnapshotReader<'a> {
     flaw: Option<CutShort>,
 }
 
-fn look(
+fn diagnose(
     reader: &mut SnapshotReader<'_>,
     request: &NoResultsRequest,
     result: &mut NoResultsReport,
@@ -137,8 +137,8 @@ fn look(
     near(reader, request, &parts, result)?;
     // A hint that finds nothing either would send people the wrong way.
     for near in std::mem::take(&mut result.near) {
-        let is_told = result.near.iter().any(|told| told.filter == near.filter);
-        if !is_told && reader.newest(&near.filter, request.range)?.is_some() {
+        let is_listed = result.near.iter().any(|listed| listed.filter == near.filter);
+        if !is_listed && reader.newest(&near.filter, request.range)?.is_some() {
             result.near.push(near);
         }
     }

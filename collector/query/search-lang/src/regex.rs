@@ -41,13 +41,13 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
         Ok(hir) => hir,
         Err(regex_syntax::Error::Parse(error)) => {
             let place = error.span().start.offset..error.span().end.offset;
-            return Err(refused(said(error.kind())).at(slashed.span_of(place)));
+            return Err(refused(message_of(error.kind())).at(slashed.span_of(place)));
         }
         Err(regex_syntax::Error::Translate(error)) => {
             let place = error.span().start.offset..error.span().end.offset;
-            return Err(refused(said(error.kind())).at(slashed.span_of(place)));
+            return Err(refused(message_of(error.kind())).at(slashed.span_of(place)));
         }
-        Err(other) => return Err(refused(said(&other))),
+        Err(other) => return Err(refused(message_of(&other))),
     };
     let program = program_bytes(&hir);
     if program > REGEX_PROGRAM_BYTES_MAX {
@@ -65,7 +65,7 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
 /// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
-fn said(error: &impl std::fmt::Display) -> String {
+fn message_of(error: &impl std::fmt::Display) -> String {
     format!("invalid regular expression: {error}; quote it to search for the text")
 }
 

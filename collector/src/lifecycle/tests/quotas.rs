@@ -102,7 +102,7 @@ fn protobuf_of_length(bytes: usize) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others_are_served() {
+async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_reported_and_others_are_served() {
     let dir = tempfile::tempdir().unwrap();
     let clock = HeldClock::new();
     let (auth, [shop, bank]) = credentials(dir.path(), ["shop", "bank"]);

@@ -143,8 +143,8 @@ impl Stored {
 
     /// Records a read error. Only the first one is reported.
     fn note(&self, error: PartError) {
-        let told = self.damage.set(error);
-        debug_assert!(told.is_ok() || self.damage.get().is_some());
+        let noted = self.damage.set(error);
+        debug_assert!(noted.is_ok() || self.damage.get().is_some());
     }
 }
 

@@ -220,8 +220,8 @@ impl SeriesSnapshot {
                 };
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
                     let value = slot.labels.value(&matcher.name);
-                    let told = value.and_then(|value| known.get(&value.as_ptr().addr()));
-                    told.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
+                    let cached = value.and_then(|value| known.get(&value.as_ptr().addr()));
+                    cached.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
                 };
                 match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) && !is_deleted() {
                     true => each(number, place, slot, open),

@@ -1,5 +1,5 @@
-//! Words and shapes: how a text is compared, where its words begin and end, whether a term occurs in it, and what can
-//! be known about that without the text.
+//! Splits text into words and shapes, matches search terms against it, and builds the indexes that rule out a match
+//! without reading the text.
 //!
 //! Always true:
 //! - a text is compared in one form only, [`fold`]'s: canonical composition (NFC), then simple case folding, then

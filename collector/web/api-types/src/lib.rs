@@ -5,6 +5,7 @@
 //! - fields are written in the order in which they are declared;
 //! - records and cells are type parameters: the server borrows them, and clients read them as raw JSON.
 //!
+//! The Prometheus API has no types here: Prometheus defines that format, and clients read it as raw JSON.
 //! Conversions from the engines' types are in the server crates, and errors are [`service::api_error::ErrorBody`].
 //! Start at [`search`].
 

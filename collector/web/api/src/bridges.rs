@@ -162,9 +162,9 @@ impl Bridges {
             None => target,
         };
         let pending = tokio::time::timeout(DEADLINE, self.request(bridge, &target, request));
-        let told =
+        let bridge_reply =
             pending.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
-        judge(kind, &bridge.name, told, shows_token)
+        judge(kind, &bridge.name, bridge_reply, shows_token)
     }
 
     /// Sends a request to a bridge and reads its whole reply.
@@ -243,8 +243,13 @@ impl BridgeFailure {
 }
 
 /// Forwards a reply, and converts a refusal to the error format of this API.
-fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result<Response<ResponseBody>, ApiError> {
-    let BridgeReply { status, body } = told;
+fn judge(
+    kind: Kind,
+    name: &str,
+    bridge_reply: BridgeReply,
+    shows_token: bool,
+) -> Result<Response<ResponseBody>, ApiError> {
+    let BridgeReply { status, body } = bridge_reply;
     if status.is_success() {
         return Ok(response_with(status, body));
     }

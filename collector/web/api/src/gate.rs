@@ -128,7 +128,7 @@ fn duration_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Dur
 }
 
 /// The name of a verdict, its reason, and its words.
-fn told(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) {
+fn labels_of(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) {
     let doubt = match verdict {
         Verdict::NoWorse => return ("no_worse", None, "is no worse"),
         Verdict::Worse => return ("worse", None, "is worse"),
@@ -152,12 +152,12 @@ fn told(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) 
 fn summary((request, answer): &Judged) -> String {
     let version = answer.compared.as_ref().map_or(&request.version, |compared| &compared.sides[0].0.version);
     let version = version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
-    format!("{}{version} {}", request.service, told(answer.verdict).2)
+    format!("{}{version} {}", request.service, labels_of(answer.verdict).2)
 }
 
 fn answer(ctx: &QueryContext<'_>, judged: &Judged) -> Result<BufferedResponse, ApiError> {
     let (request, answer) = judged;
-    let (verdict, reason, _) = told(answer.verdict);
+    let (verdict, reason, _) = labels_of(answer.verdict);
     let compared = answer.compared.as_ref().map(|compared| {
         let [new, old] = compared.sides.each_ref().map(|(side, observations)| side_of(side, *observations));
         Compared { since: Time::of(compared.since), is_beside: compared.is_beside, new, old }

@@ -11,7 +11,7 @@ fn explained(groups: u64) -> Explanation {
 }
 
 #[test]
-fn an_explanation_is_told_in_lines() {
+fn an_explanation_is_reported_in_lines() {
     let text = describe(&explained(3), 500, 1.25);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(lines[0], "explain: scanned 500 records in 1.2 ms");

@@ -20,7 +20,7 @@ fn a_stream_goes_on_behind_the_last_event_that_came() {
 }
 
 #[test]
-fn what_was_left_out_is_told() {
+fn what_was_left_out_is_reported() {
     let mut follower = Follower::default();
     let mut told = |name: &str, data: &str| follower.take(event(name, None, data)).unwrap().note;
     assert!(told("missed", r#"{"records":12,"reason":"too_slow"}"#).unwrap().starts_with("skipped 12 records"));

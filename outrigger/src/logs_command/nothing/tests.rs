@@ -3,7 +3,7 @@ use crate::tests::fixtures::no_results;
 use serde_json::json;
 
 #[test]
-fn why_nothing_was_found_is_told_in_sentences() {
+fn why_nothing_was_found_is_reported_in_sentences() {
     let nothing = no_results(json!({
         "conditions": [
             { "q": "timeuot", "matched": 0, "is_more": false },

@@ -228,7 +228,7 @@ fn errors_have_a_place_and_what_is_allowed() {
 }
 
 #[test]
-fn hashes_that_are_none_are_told_with_what_they_look_like() {
+fn hashes_that_are_none_are_reported_with_what_they_look_like() {
     let one = "sha256: and 64 hex digits in quotes, as `outrigger token new` prints it";
     let list =
         "one or two hashes in [ ], each sha256: and 64 hex digits in quotes, as `outrigger token new` prints them";

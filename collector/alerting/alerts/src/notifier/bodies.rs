@@ -13,7 +13,7 @@ pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url
     let one = |alert: &Alert| {
         let last_ms = match alert.state {
             AlertState::Resolved { at_ms } => at_ms,
-            AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(timeout_ms),
+            AlertState::Pending | AlertState::Firing => alert.sent_ms().saturating_add(timeout_ms),
         };
         let mut posted = json!({
             "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),

@@ -59,30 +59,30 @@ pub enum ChatBody {
 
 /// What a chat has been told, or is about to be.
 #[derive(Default)]
-pub(super) struct Heard(BTreeMap<AlertKey, HeardAlert>);
+pub(super) struct Notified(BTreeMap<AlertKey, NotifiedAlert>);
 
 /// The labels of an alert, and when it fired. Two rules may have alerts with the same labels at once.
 type AlertKey = (LabelSet, Option<i64>);
 
-struct HeardAlert {
+struct NotifiedAlert {
     state: AlertState,
-    told_ms: i64,
+    sent_ms: i64,
     /// Unless the rules resend it before.
     forget_ms: i64,
 }
 
-impl Heard {
+impl Notified {
     /// The alerts that are news to this chat, and the firing ones of the same names.
     pub(super) fn select<'a>(&mut self, chat: &Chat, news: &'a AlertBatch) -> Vec<&'a Alert> {
-        let now_ms = news.alerts.iter().map(Alert::told_ms).max().unwrap_or(i64::MIN);
-        self.0.retain(|_, heard| heard.forget_ms > now_ms);
+        let now_ms = news.alerts.iter().map(Alert::sent_ms).max().unwrap_or(i64::MIN);
+        self.0.retain(|_, notified| notified.forget_ms > now_ms);
         let is_wanted =
             |alert: &&Alert| chat.takes(&alert.labels) && (chat.send_resolved || alert.state == AlertState::Firing);
         let wanted = || news.alerts.iter().filter(is_wanted);
         wanted().for_each(|alert| self.prolong(alert, news));
         let is_new = |alert: &Alert| match self.0.get(&key_of(alert)) {
-            Some(heard) if heard.state == alert.state => {
-                alert.state == AlertState::Firing && now_ms - heard.told_ms >= millis(chat.repeat_interval)
+            Some(notified) if notified.state == alert.state => {
+                alert.state == AlertState::Firing && now_ms - notified.sent_ms >= millis(chat.repeat_interval)
             }
             Some(_) | None => true,
         };
@@ -94,7 +94,7 @@ impl Heard {
 
     /// Keeps remembering an alert that the rules have resent.
     pub(super) fn prolong(&mut self, alert: &Alert, news: &AlertBatch) {
-        self.0.entry(key_of(alert)).and_modify(|heard| heard.forget_ms = forget_ms(alert, news));
+        self.0.entry(key_of(alert)).and_modify(|notified| notified.forget_ms = forget_ms(alert, news));
     }
 
     /// Notes that an alert was taken from the queue without being sent.
@@ -105,8 +105,8 @@ impl Heard {
     /// Notes that an alert was queued.
     pub(super) fn note(&mut self, alert: &Alert, news: &AlertBatch) {
         if self.0.len() < HEARD_MAX || self.0.contains_key(&key_of(alert)) {
-            let (state, told_ms) = (alert.state, alert.told_ms());
-            self.0.insert(key_of(alert), HeardAlert { state, told_ms, forget_ms: forget_ms(alert, news) });
+            let (state, sent_ms) = (alert.state, alert.sent_ms());
+            self.0.insert(key_of(alert), NotifiedAlert { state, sent_ms, forget_ms: forget_ms(alert, news) });
         }
     }
 }
@@ -117,7 +117,7 @@ fn key_of(alert: &Alert) -> AlertKey {
 
 /// Rules resend an alert several times within its validity period. The hour allows for a slow evaluation.
 fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
-    alert.told_ms().saturating_add(millis(news.validity + Duration::from_secs(3_600)))
+    alert.sent_ms().saturating_add(millis(news.validity + Duration::from_secs(3_600)))
 }
 
 impl ChatBody {

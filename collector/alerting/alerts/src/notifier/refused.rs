@@ -134,7 +134,7 @@ fn shown(receiver: &Receiver) -> AlertReceiver {
         labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
         annotations: alert.annotations.iter().cloned().collect(),
         state: alert.state.name().to_owned(),
-        time: Time::of_unix_ms(alert.told_ms()),
+        time: Time::of_unix_ms(alert.sent_ms()),
         reason: reason.clone(),
     };
     let mut unsent = receiver.unsent();

@@ -206,8 +206,8 @@ impl Receiver {
             if head.status.is_success() {
                 return Ok(Ok(body));
             }
-            let said = String::from_utf8_lossy(&body[..body.len().min(REASON_BYTES_MAX)]);
-            Ok(Err(super::without_secrets(format!("{} {}", head.status, said.trim()), &self.url)))
+            let excerpt = String::from_utf8_lossy(&body[..body.len().min(REASON_BYTES_MAX)]);
+            Ok(Err(super::without_secrets(format!("{} {}", head.status, excerpt.trim()), &self.url)))
         };
         let late = |_| Err(format!("no response within {} s", DEADLINE.as_secs()));
         tokio::time::timeout(DEADLINE, exchange).await.unwrap_or_else(late)

@@ -44,7 +44,7 @@ pub(super) fn group() -> Group {
 }
 
 pub(super) fn evaluated(group: &mut Group, minute: i64, jobs: &'static [&'static str]) -> AlertBatch {
-    let told = group.evaluate(minute * 60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
+    let told = group.evaluate(minute * 60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).to_send;
     AlertBatch { alerts: told, validity: Duration::from_secs(240), external_url: String::new() }
 }
 

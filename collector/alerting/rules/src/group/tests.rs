@@ -79,12 +79,12 @@ fn evaluate(
     results: &FakeSource,
     written: &mut Written,
 ) -> Vec<(String, &'static str)> {
-    let told = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).told;
-    told.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
+    let due = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).due;
+    due.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
 }
 
 #[test]
-fn an_alert_waits_fires_is_told_again_and_its_end_is_told() {
+fn an_alert_waits_fires_is_reported_again_and_its_end_is_reported() {
     let (results, mut written) = (FakeSource::default(), Written::default());
     let mut group = down(Duration::from_secs(120), Duration::ZERO);
     results.points.replace(vec![("cart", 0.0)]);
@@ -157,7 +157,7 @@ fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
     rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
     results.points.replace(vec![("cart", 0.0)]);
     let evaluated = group.evaluate(MINUTE, &results, &mut |work| work(&mut written));
-    assert!(evaluated.told[0].annotations[0].1.starts_with("<error expanding template: "));
+    assert!(evaluated.due[0].annotations[0].1.starts_with("<error expanding template: "));
     assert_eq!((evaluated.failed.len(), evaluated.failed_templates.len()), (0, 1));
     assert!(group.evaluate(2 * MINUTE, &results, &mut |work| work(&mut written)).failed_templates.is_empty());
 }
@@ -203,6 +203,6 @@ fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
 
 #[test]
 fn the_value_of_an_alert_on_a_histogram_is_its_count() {
-    let told = evaluate(&mut down(Duration::ZERO, Duration::ZERO), 1, &wide_delta(), &mut Written::default());
-    assert_eq!(told, [("cart has 6000".to_owned(), "firing")]);
+    let due = evaluate(&mut down(Duration::ZERO, Duration::ZERO), 1, &wide_delta(), &mut Written::default());
+    assert_eq!(due, [("cart has 6000".to_owned(), "firing")]);
 }

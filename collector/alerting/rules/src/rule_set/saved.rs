@@ -155,6 +155,6 @@ fn alert(reader: &mut ByteReader<'_>) -> Option<Alert> {
         link: None,
         earliest_ms,
         missing_ms,
-        told_ms: None,
+        sent_ms: None,
     })
 }

@@ -41,7 +41,7 @@ impl Collector {
             if evaluated.is_changed {
                 self.saved = self.rules.encode();
             }
-            told.extend(evaluated.told.iter().map(|alert| (alert.state.name(), alert.fired_ms.unwrap() / 60_000)));
+            told.extend(evaluated.to_send.iter().map(|alert| (alert.state.name(), alert.fired_ms.unwrap() / 60_000)));
         }
         told
     }

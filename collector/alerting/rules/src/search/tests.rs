@@ -96,7 +96,7 @@ impl Collector {
         if evaluated.is_changed {
             self.saved = self.rules.encode();
         }
-        evaluated.told
+        evaluated.to_send
     }
 
     /// The value of the active alert at each of these minutes; 0 for none.

@@ -50,7 +50,7 @@ impl Notification<'_> {
     pub fn expand(&self, template: &Template) -> Result<String, String> {
         let Some(program) = &template.program else { return Ok(template.text.to_string()) };
         let external = External { labels: LabelSet::default(), url: self.external_url.to_owned() };
-        let now_ms = self.alerts.iter().map(Alert::told_ms).max().unwrap_or(0);
+        let now_ms = self.alerts.iter().map(Alert::sent_ms).max().unwrap_or(0);
         let mut expander = Expander::new(&NoStore, &external, now_ms);
         expander.is_json = self.is_json;
         expander.run(program, &self.data()).map_err(|reason| reason.chars().take(REASON_CHARS_MAX).collect())

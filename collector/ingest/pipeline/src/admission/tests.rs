@@ -48,7 +48,7 @@ fn a_bad_record_is_rejected_alone_with_its_reason_and_its_place() {
 }
 
 #[test]
-fn an_invalid_id_costs_nothing_but_itself_and_its_sender_is_told() {
+fn an_invalid_id_costs_nothing_but_itself_and_its_sender_is_reported() {
     let mut shop = Shop::open(Setup::default());
     let text = b"4bf92f3577b34da6a3ce929d0e0e4736".to_vec();
     let receipt = shop.deliver(vec![LogRecord { trace_id: text, span_id: vec![1; 3], ..record("payment lost") }]);
@@ -74,7 +74,7 @@ fn an_invalid_id_costs_nothing_but_itself_and_its_sender_is_told() {
 }
 
 #[test]
-fn a_value_that_cannot_be_read_is_told_and_its_record_and_neighbours_are_stored() {
+fn a_value_that_cannot_be_read_is_reported_and_its_record_and_neighbours_are_stored() {
     let mut shop = Shop::open(Setup::default());
     let reply = shop.send_json(
         r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"neighbour"}},
@@ -91,7 +91,7 @@ fn a_value_that_cannot_be_read_is_told_and_its_record_and_neighbours_are_stored(
 }
 
 #[test]
-fn reasons_are_told_one_by_one_with_the_first_few_places() {
+fn reasons_are_reported_one_by_one_with_the_first_few_places() {
     let shop = Shop::open(Setup::default());
     let mut records: Vec<LogRecord> = (0..7).map(|_| bad_record()).collect();
     records.push(LogRecord { time_unix_nano: u64::MAX, ..record("") });
@@ -214,7 +214,7 @@ fn times_are_judged_by_retention_and_clock() {
 }
 
 #[test]
-fn oddities_are_told_although_everything_is_taken() {
+fn oddities_are_reported_although_everything_is_taken() {
     let shop = Shop::open(Setup::default());
     let odd = LogRecord {
         severity_number: 99,
@@ -237,7 +237,7 @@ fn oddities_are_told_although_everything_is_taken() {
 }
 
 #[test]
-fn half_a_surrogate_pair_is_told_although_its_record_is_taken() {
+fn half_a_surrogate_pair_is_reported_although_its_record_is_taken() {
     let mut shop = Shop::open(Setup::default());
     let reply = shop.send_json(
         r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[

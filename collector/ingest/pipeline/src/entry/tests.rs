@@ -40,7 +40,7 @@ fn the_layout_is_the_documented_one() {
 }
 
 #[test]
-fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_told() {
+fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_reported() {
     let entry = IngestEntry {
         format: Format::RemoteWrite2,
         written: WrittenCounts { histograms: 5, exemplars: 6 },

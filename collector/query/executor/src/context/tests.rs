@@ -1,6 +1,6 @@
 use super::*;
 use crate::tests::fixture::{
-    Dataset, dataset, exact, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of,
+    Dataset, dataset, exact, guard_of, record, sealed_snapshot_of, snapshot_of, unlimited_guard,
 };
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -28,7 +28,7 @@ proptest! {
         prop_assume!(!dataset.records.is_empty());
         let position = of.get(&dataset.records).position;
         let request = ContextRequest { position, before, after, is_of_stream };
-        let result = context(&dataset.snapshot, &request, &patient_guard()).unwrap();
+        let result = context(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
         let (before, after) = naive(&dataset, &request);
         prop_assert_eq!(result.record.map(|record| record.position), Some(position));
         prop_assert_eq!(exact(&result.before), exact(&before));
@@ -60,7 +60,7 @@ fn neighbours_are_found_however_far_away_they_are() {
                 collector: model::CollectorId(0),
             };
             let request = ContextRequest { position, before: 2, after: 100, is_of_stream: true };
-            let result = context(&snapshot, &request, &patient_guard()).unwrap();
+            let result = context(&snapshot, &request, &unlimited_guard()).unwrap();
             let near: Vec<Record> = records[place.saturating_sub(2)..place].iter().rev().cloned().collect();
             let later: Vec<Record> = records[place + 1..].iter().rev().cloned().collect();
             assert_eq!((bodies(&result.before), bodies(&result.after)), (bodies(&near), bodies(&later)), "{place}");
@@ -79,7 +79,7 @@ fn a_position_without_a_record_has_no_context() {
         RecordPosition { time: Timestamp(position.time.0 - 1), ..position },
     ] {
         let request = ContextRequest { position: wrong, before: 5, after: 5, is_of_stream: false };
-        let result = context(&snapshot, &request, &patient_guard()).unwrap();
+        let result = context(&snapshot, &request, &unlimited_guard()).unwrap();
         assert!(result.record.is_none() && result.before.is_empty() && result.after.is_empty(), "{wrong:?}");
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::pipeline::tests::value;
-use crate::tests::fixture::{dataset, exact, guard_of, patient_guard, range, record, request_of, sealed_snapshot_of};
+use crate::tests::fixture::{dataset, exact, guard_of, range, record, request_of, sealed_snapshot_of, unlimited_guard};
 use crate::{QueryGuard, SearchRequest};
 use model::Value;
 use proptest::prelude::*;
@@ -53,7 +53,7 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
         let want = dataset.expected_records(&SearchRequest { range, ..request_of(filter.clone()) });
-        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, patient_guard));
+        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, unlimited_guard));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
@@ -71,7 +71,7 @@ proptest! {
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
         let want = dataset.expected_records(&request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
-        let rows = exported(&dataset.snapshot, request, 5, 1_000, patient_guard);
+        let rows = exported(&dataset.snapshot, request, 5, 1_000, unlimited_guard);
         prop_assert_eq!(rows.len(), want.len());
         for (row, record) in rows.iter().zip(&want) {
             let ExportRow::Cells(cells) = row else { panic!("cells are expected") };
@@ -106,7 +106,7 @@ fn a_row_that_is_refused_comes_again() {
             }
             ControlFlow::Continue(())
         };
-        let result = export(&snapshot, &request, &patient_guard(), &mut take).unwrap();
+        let result = export(&snapshot, &request, &unlimited_guard(), &mut take).unwrap();
         assert_eq!(result.records, offered.min(2));
         match result.next {
             Some(next) => request.before = Some(next),

@@ -1,6 +1,6 @@
 use super::*;
 use crate::pipeline::tests::{matching, value};
-use crate::tests::fixture::{dataset, guard_of, patient_guard, range, record, record_with, snapshot_of, text};
+use crate::tests::fixture::{dataset, guard_of, range, record, record_with, snapshot_of, text, unlimited_guard};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use testkit::generate;
@@ -22,7 +22,7 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), range in range(), records_max in 1..40usize, slice_records in 1..12usize,
     ) {
         let request = FieldsRequest { filter: filter.clone(), range, records_max };
-        let result = fields(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = fields(&dataset.snapshot, &request, &unlimited_guard().in_slices_of(slice_records)).unwrap();
         let mut all = matching(&dataset, &filter);
         all.retain(|record| range.contains(record.position.time));
         let sample = &all[..all.len().min(records_max)];
@@ -76,7 +76,7 @@ fn structured_bodies_have_their_fields_listed_by_the_names_that_find_them() {
         record_with(&[("k", text("x")), ("k", Value::Int(1))]),
     ];
     let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 100 };
-    let result = fields(&snapshot_of(&records), &request, &patient_guard()).unwrap();
+    let result = fields(&snapshot_of(&records), &request, &unlimited_guard()).unwrap();
     assert_eq!(
         shown(&result),
         [

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::tests::fixture::{
-    NOW, TENANT, dataset, exact, guard_of, new_logs, patient_guard, record, sealed_snapshot_of, snapshot_of,
-    store_with_parts, text,
+    NOW, TENANT, dataset, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts, text,
+    unlimited_guard,
 };
 use crate::tests::shredded::shredded_dataset;
 use filter::CutShort;
@@ -25,12 +25,12 @@ fn logs(query: &str) -> LogQuery {
 
 fn plan_of(snapshot: &Snapshot, query: &str) -> Plan {
     let logs = logs(query);
-    logs.plan(&label_keys(snapshot, logs.stored_labels(), TimeRange::ALL, &patient_guard()).unwrap())
+    logs.plan(&label_keys(snapshot, logs.stored_labels(), TimeRange::ALL, &unlimited_guard()).unwrap())
 }
 
 fn found(snapshot: &Snapshot, query: &str, limit: usize, is_forward: bool) -> Vec<Timestamp> {
     let request = LinesRequest { plan: &plan_of(snapshot, query), range: TimeRange::ALL, limit, is_forward };
-    let result = lines(snapshot, &request, &patient_guard()).unwrap();
+    let result = lines(snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result.records.iter().map(|record| record.position.time).collect()
 }
@@ -192,7 +192,7 @@ fn a_result_without_time_or_memory_says_so() {
 type Counts = BTreeMap<(Vec<String>, u32), f64>;
 
 fn counted(snapshot: &Snapshot, query: &str, by: &[&str], function: RangeFunction, windows: Windows) -> Counts {
-    let guard = patient_guard();
+    let guard = unlimited_guard();
     let keys = label_keys(snapshot, by.iter().copied(), TimeRange::ALL, &guard).unwrap();
     let grouping = Grouping::By(by.iter().map(|name| (*name).into()).collect());
     let request = CountRequest {
@@ -248,7 +248,7 @@ fn rollups_and_columns_count_what_entries_show() {
     let (plan, keys) = (plan_of(&snapshot, "{}"), Default::default());
     let (grouping, function) = (&Grouping::Streams, RangeFunction::Count);
     let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows: whole, range: TimeRange::ALL };
-    let result = count_lines(&snapshot, &request, &patient_guard()).unwrap();
+    let result = count_lines(&snapshot, &request, &unlimited_guard()).unwrap();
     let hosts: Vec<_> = result.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
     assert_eq!(hosts, [("a", 150.0), ("a", 150.0), ("", 150.0), ("", 150.0)]);
     assert_eq!(result.work.groups_opened, 0, "streams are listed without reading a record");
@@ -371,7 +371,7 @@ fn series_of(snapshot: &Snapshot, query: &str) -> Vec<String> {
     let windows = Windows { first_end: Timestamp(0), step, count: 40, length: step };
     let request =
         CountRequest { plan: &logs.plan(keys), grouping, keys, function: *function, windows, range: TimeRange::ALL };
-    let result = count_lines(snapshot, &request, &patient_guard()).unwrap();
+    let result = count_lines(snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     let shown =
         |values: &[(u32, f64)]| exact(&Vec::from_iter(values.iter().map(|(window, value)| (window, value + 0.0))));
@@ -411,7 +411,7 @@ fn filters_on_parsed_labels_read_no_shredded_lines() {
         for (filter, want) in [("user_id=`u7`", 1), ("took>=20", 10)] {
             let plan = &plan_of(&snapshot, &format!("{{}} | {parser} | {filter}"));
             let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
-            let result = lines(&snapshot, &request, &patient_guard()).unwrap();
+            let result = lines(&snapshot, &request, &unlimited_guard()).unwrap();
             assert_eq!((result.records.len(), result.work.groups_with_texts), (want, 0), "{parser} {filter}");
         }
     }
@@ -437,7 +437,7 @@ fn a_stream_label_after_a_parser_is_found_in_parts_that_overlap_in_time() {
     for (pod, time) in parts[0] {
         let plan = &plan_of(&snapshot, &format!("{{}} | json | pod=`{pod}`"));
         let request = LinesRequest { plan, range: TimeRange::ALL, limit: 100, is_forward: false };
-        let result = lines(&snapshot, &request, &patient_guard().in_slices_of(2)).unwrap();
+        let result = lines(&snapshot, &request, &unlimited_guard().in_slices_of(2)).unwrap();
         assert_eq!(Vec::from_iter(result.records.iter().map(|record| record.position.time.0)), [*time], "{pod}");
     }
 }

@@ -1,5 +1,7 @@
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, patient_guard, record, request_of, snapshot_of, store_with_parts};
+use crate::tests::fixture::{
+    NOW, TENANT, guard_of, record, request_of, snapshot_of, store_with_parts, unlimited_guard,
+};
 use crate::{HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use model::Record;
 use proptest::prelude::*;
@@ -20,8 +22,8 @@ fn request(query: &str, records_max: Option<usize>) -> MatchingRequest {
 fn it_names_each_record_that_matches_and_no_other() {
     let records: Vec<Record> = (0..50).map(|index| record(if index % 7 == 0 { "disk full" } else { "fine" })).collect();
     let snapshot = snapshot_of(&records);
-    let result = matching(&snapshot, &request("disk", Some(100)), &patient_guard()).unwrap();
-    let found = search(&snapshot, &request_of(filter_of("disk")), &patient_guard()).unwrap();
+    let result = matching(&snapshot, &request("disk", Some(100)), &unlimited_guard()).unwrap();
+    let found = search(&snapshot, &request_of(filter_of("disk")), &unlimited_guard()).unwrap();
     let mut want: Vec<u64> = found.records.iter().map(|record| record.position.sequence).collect();
     let mut named = result.sequences_of(model::CollectorId(0));
     want.sort_unstable();
@@ -29,16 +31,16 @@ fn it_names_each_record_that_matches_and_no_other() {
     assert_eq!((named.len(), named), (8, want));
     assert_eq!((result.matched, result.scanned, result.has_more, result.cut_short), (8, 50, false, None));
     assert_eq!(result.times, Some((NOW, NOW)));
-    let counted = matching(&snapshot, &request("disk", None), &patient_guard()).unwrap();
+    let counted = matching(&snapshot, &request("disk", None), &unlimited_guard()).unwrap();
     assert_eq!((counted.matched, counted.sequences_of(model::CollectorId(0)).len(), counted.has_more), (8, 0, false));
 }
 
 #[test]
 fn at_its_limit_it_says_that_there_are_more() {
     let snapshot = snapshot_of(&(0..20).map(|_| record("x")).collect::<Vec<_>>());
-    let exactly = matching(&snapshot, &request("x", Some(20)), &patient_guard()).unwrap();
+    let exactly = matching(&snapshot, &request("x", Some(20)), &unlimited_guard()).unwrap();
     assert_eq!((exactly.sequences_of(model::CollectorId(0)).len(), exactly.has_more), (20, false));
-    let fewer = matching(&snapshot, &request("x", Some(19)), &patient_guard()).unwrap();
+    let fewer = matching(&snapshot, &request("x", Some(19)), &unlimited_guard()).unwrap();
     assert_eq!((fewer.sequences_of(model::CollectorId(0)).len(), fewer.has_more), (19, true));
 }
 
@@ -105,16 +107,16 @@ fn check(store: &RecordStore, model: &Model, filter: &Filter) {
         model.records.iter().filter(|record| testkit::naive::matches(filter, record)).cloned().collect();
     want.sort_by_key(|record| std::cmp::Reverse(record.position));
     let searched =
-        search(&snapshot, &SearchRequest { limit: 7, ..request_of(filter.clone()) }, &patient_guard()).unwrap();
+        search(&snapshot, &SearchRequest { limit: 7, ..request_of(filter.clone()) }, &unlimited_guard()).unwrap();
     let shown = |records: &[Record]| -> Vec<u64> { records.iter().map(|record| record.position.sequence).collect() };
     assert_eq!(shown(&searched.records), shown(&want[..want.len().min(7)]));
     let range = TimeRange { start: Timestamp(0), end: Timestamp(1_000) };
     let bars =
         HistogramRequest { filter: filter.clone(), range, bucket: model::TimeStep::utc(Duration::from_nanos(10)) };
-    assert_eq!(histogram(&snapshot, &bars, &patient_guard()).unwrap().matched, want.len() as u64);
+    assert_eq!(histogram(&snapshot, &bars, &unlimited_guard()).unwrap().matched, want.len() as u64);
     let (_, pipes) = search_lang::parse_pipeline("* | stats count() as n", NOW).unwrap();
     let piped = PipelineRequest { filter: filter.clone(), pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };
-    let piped = pipeline(&snapshot, &piped, &patient_guard()).unwrap();
+    let piped = pipeline(&snapshot, &piped, &unlimited_guard()).unwrap();
     assert_eq!(piped.matched, want.len() as u64);
     assert!(matches!(piped.rows, PipelineRows::Table { .. }));
 }
@@ -138,7 +140,7 @@ proptest! {
                 }
                 Step::Delete(filter) => {
                     let request = MatchingRequest { filter, range: TimeRange::ALL, records_max: Some(10_000) };
-                    let found = matching(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+                    let found = matching(&store.snapshot(TENANT), &request, &unlimited_guard()).unwrap();
                     prop_assert!(found.cut_short.is_none() && !found.has_more);
                     model.records.retain(|record| !testkit::naive::matches(&request.filter, record));
                     if let Some(times) = found.times {

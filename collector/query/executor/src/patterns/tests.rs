@@ -1,7 +1,7 @@
 use super::counts::shape_of;
 use super::*;
 use crate::pipeline::tests::matching;
-use crate::tests::fixture::{NOW, dataset, exact, guard_of, patient_guard, range, record, sealed_snapshot_of};
+use crate::tests::fixture::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, unlimited_guard};
 use model::Value;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ proptest! {
         prop_assume!(!range.is_empty());
         let bucket = TimeStep::utc(Duration::from_nanos(width));
         let request = PatternsRequest { filter: filter.clone(), range, count, bucket, now: NOW };
-        let result = patterns(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = patterns(&dataset.snapshot, &request, &unlimited_guard().in_slices_of(slice_records)).unwrap();
         let mut found = matching(&dataset, &filter);
         found.retain(|record| range.contains(record.position.time));
         prop_assert_eq!(result.matched, found.len() as u64);
@@ -64,7 +64,7 @@ fn of_each_shape_of_a_part_one_body_is_enough() {
         bucket: model::TimeStep::utc(Duration::from_secs(1)),
         now: NOW,
     };
-    let result = patterns(&snapshot, &request, &patient_guard()).unwrap();
+    let result = patterns(&snapshot, &request, &unlimited_guard()).unwrap();
     let shown: Vec<(&str, u64, &[u64])> =
         result.patterns.iter().map(|found| (&*found.pattern, found.count, &found.trend[..])).collect();
     assert_eq!(shown, [("took <_> on node-<_>", 300, &[300u64][..])]);

@@ -7,8 +7,8 @@ mod page;
 use super::{Cell, PipelineRequest, PipelineResult, PipelineRows};
 use crate::limits::CONTEXT_HITS_MAX;
 use crate::tests::fixture::{
-    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, patient_guard, record, record_with, sealed_snapshot_of,
-    snapshot_of, text,
+    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, record, record_with, sealed_snapshot_of, snapshot_of,
+    text, unlimited_guard,
 };
 use crate::{CutShort, QueryError, QueryGuard, pipeline};
 use filter::limits::SLICE_RECORDS;
@@ -28,7 +28,7 @@ fn request(filter: Filter, pipes: Vec<Pipe>) -> PipelineRequest {
 }
 
 fn run(snapshot: &Snapshot, request: &PipelineRequest, slice_records: usize) -> PipelineResult {
-    let result = pipeline(snapshot, request, &patient_guard().in_slices_of(slice_records)).unwrap();
+    let result = pipeline(snapshot, request, &unlimited_guard().in_slices_of(slice_records)).unwrap();
     assert_eq!((result.cut_short, result.has_more), (None, false));
     result
 }
@@ -292,7 +292,7 @@ proptest! {
     ) {
         let pipe = Pipe::Context { before: u32::try_from(before).unwrap(), after: u32::try_from(after).unwrap() };
         let request = request(filter.clone(), vec![pipe]);
-        let result = pipeline(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = pipeline(&dataset.snapshot, &request, &unlimited_guard().in_slices_of(slice_records)).unwrap();
         let all = matching(&dataset, &Filter::All);
         let hits = matching(&dataset, &filter);
         prop_assert_eq!((result.cut_short, result.has_more), (None, hits.len() > CONTEXT_HITS_MAX));
@@ -375,7 +375,7 @@ fn what_is_left_out_is_not_there() {
     check("| fields -code | stats count(code), count(user)", &records, &["count(code) count(user)", "0 1"]);
     check("| fields user, -code, code | where user:anna", &records, &["user", "\"anna\""]);
     let (filter, pipes) = search_lang::parse_pipeline("| fields user | where code:5", NOW).unwrap();
-    let refused = pipeline(&snapshot_of(&records), &request(filter, pipes), &patient_guard()).unwrap_err();
+    let refused = pipeline(&snapshot_of(&records), &request(filter, pipes), &unlimited_guard()).unwrap_err();
     assert_eq!(refused.to_string(), "unknown column `code`: expected one of user");
     check("| stats count() as n by user | where n>0 user:anna | fields -n", &records, &["user", "\"anna\""]);
     check("| stats count() by user | sort by \"count()\" desc | limit 1", &records, &["user count()", "\"anna\" 1"]);
@@ -489,7 +489,7 @@ fn more_rows_than_are_wanted_are_said_to_be_there() {
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let input = PipelineRequest { rows_max: 3, ..request(filter, pipes) };
-        let result = pipeline(&snapshot, &input, &patient_guard()).unwrap();
+        let result = pipeline(&snapshot, &input, &unlimited_guard()).unwrap();
         let rows = match &result.rows {
             PipelineRows::Table { rows, .. } => rows.len(),
             PipelineRows::Records(rows) => rows.len(),
@@ -510,7 +510,7 @@ fn what_has_no_meaning_is_refused() {
         ("| fields a, -a", QueryError::NoColumns),
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let refused = pipeline(&snapshot_of(&[]), &request(filter, pipes), &patient_guard()).unwrap_err();
+        let refused = pipeline(&snapshot_of(&[]), &request(filter, pipes), &unlimited_guard()).unwrap_err();
         assert_eq!(refused, want, "{query}");
     }
 }

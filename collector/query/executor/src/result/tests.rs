@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::fixture::{patient_guard, snapshot_of};
+use crate::tests::fixture::{snapshot_of, unlimited_guard};
 use proptest::prelude::*;
 use testkit::generate;
 
@@ -12,8 +12,8 @@ proptest! {
         let snapshot = snapshot_of(&[record]);
         let columns = RecordColumns::of(&snapshot.batches()[0]);
         prop_assert!(bytes_of(&columns.record(0)) <= bytes_at_most(&columns, 0));
-        let mut memory = ResultMemory::new(&patient_guard()).unwrap();
-        memory.expect(&columns, 0, &patient_guard()).unwrap();
+        let mut memory = ResultMemory::new(&unlimited_guard()).unwrap();
+        memory.expect(&columns, 0, &unlimited_guard()).unwrap();
         memory.charge(&columns.record(0));
         prop_assert_eq!(memory.settle().bytes(), bytes_of(&columns.record(0)) * RESPONSE_COPIES);
     }

@@ -1,4 +1,4 @@
-use crate::tests::fixture::{NOW, guard_of, patient_guard, record_with, sealed_snapshot_of, store_with_parts, text};
+use crate::tests::fixture::{NOW, guard_of, record_with, sealed_snapshot_of, store_with_parts, text, unlimited_guard};
 use crate::{HistogramRequest, PipelineRequest, PipelineResult, PipelineRows, histogram, pipeline};
 use basics::Timestamp;
 use model::{Record, Severity, Stream, TimeRange, TimeStep};
@@ -30,7 +30,7 @@ fn second(number: usize) -> Timestamp {
 fn run_query(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineResult, Vec<String>) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
     let request = PipelineRequest { filter, pipes, range, rows_max: 100, now: NOW };
-    let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+    let result = pipeline(snapshot, &request, &unlimited_guard()).unwrap();
     let PipelineRows::Table { rows, .. } = &result.rows else { panic!("a table is expected") };
     let rows = rows.iter().map(|row| format!("{row:?}")).collect();
     (result, rows)
@@ -69,7 +69,7 @@ fn row_groups_at_the_edge_of_a_range_are_read() {
 
     let (filter, _) = search_lang::parse_pipeline("service:stock", NOW).unwrap();
     let request = HistogramRequest { filter, range, bucket: TimeStep::utc(Duration::from_secs(20)) };
-    let counts = |snapshot: &Snapshot| histogram(snapshot, &request, &patient_guard()).unwrap();
+    let counts = |snapshot: &Snapshot| histogram(snapshot, &request, &unlimited_guard()).unwrap();
     let (found, want) = (counts(&sealed), counts(&in_memory));
     assert_eq!((found.buckets, found.matched, found.scanned), (want.buckets, 44, 88));
     assert!(found.work.groups_opened > 0 && found.work.groups_counted > 0, "{:?}", found.work);

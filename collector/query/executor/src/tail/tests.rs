@@ -1,5 +1,7 @@
 use super::*;
-use crate::tests::fixture::{Dataset, TENANT, dataset, exact, guard_of, new_logs, patient_guard, record, snapshot_of};
+use crate::tests::fixture::{
+    Dataset, TENANT, dataset, exact, guard_of, new_logs, record, snapshot_of, unlimited_guard,
+};
 use model::Signal;
 use proptest::prelude::*;
 use record_store::RecordStore;
@@ -38,7 +40,7 @@ proptest! {
         let want = arrived_since(&dataset, &filter, after.map(|after| after << 20));
         let mut found = Vec::new();
         loop {
-            let result = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            let result = tail(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!((result.missed, result.cut_short), (0, None));
             prop_assert!(result.records.len() <= records_max && result.next.after >= request.after.after);
             found.extend(result.records);
@@ -48,7 +50,7 @@ proptest! {
             }
         }
         prop_assert_eq!(exact(&found), exact(&want));
-        let nothing = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+        let nothing = tail(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
         prop_assert_eq!((nothing.records.len(), nothing.next, nothing.has_more), (0, request.after, false));
     }
 
@@ -58,14 +60,14 @@ proptest! {
     ) {
         let mut request = TailRequest { filter: filter.clone(), after: cursor(None), records_max, backlog_max };
         let want = arrived_since(&dataset, &filter, None);
-        let first = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+        let first = tail(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
         let left_out = want.len().saturating_sub(backlog_max);
         prop_assert_eq!(first.missed, left_out as u64);
         let mut found = first.records;
         let mut has_more = first.has_more;
         request.after = first.next;
         while has_more {
-            let result = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            let result = tail(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(result.missed, 0);
             found.extend(result.records);
             request.after = result.next;
@@ -101,7 +103,7 @@ fn without_time_the_stream_goes_on_behind_what_was_not_looked_through() {
 }
 
 #[test]
-fn a_damaged_part_is_told_once_and_what_arrived_beside_it_is_given() {
+fn a_damaged_part_is_reported_once_and_what_arrived_beside_it_is_given() {
     let dir = Path::new("/data/logs");
     let disk = FaultyDisk::new(1);
     let store = RecordStore::open(Signal::Logs, Arc::new(disk.clone()), dir).unwrap();
@@ -118,7 +120,7 @@ fn a_damaged_part_is_told_once_and_what_arrived_beside_it_is_given() {
         let Ok(store) = RecordStore::open(Signal::Logs, Arc::new(disk), dir) else { continue };
         store.append(vec![new_logs(2, &[record("in memory")], None)]);
         let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
-        let result = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+        let result = tail(&store.snapshot(TENANT), &request, &unlimited_guard()).unwrap();
         let bodies: Vec<String> = result.records.iter().map(|record| record.body.to_string()).collect();
         let (in_part, in_memory) = bodies.split_at(bodies.len() - 1);
         assert_eq!(in_memory, ["\"in memory\""], "at {offset}");
@@ -126,7 +128,7 @@ fn a_damaged_part_is_told_once_and_what_arrived_beside_it_is_given() {
         assert_eq!(in_part, if result.flaw.is_some() { &whole[..0] } else { &whole[..] }, "at {offset}");
         told += u32::from(result.flaw.is_some());
         request.after = result.next;
-        let later = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+        let later = tail(&store.snapshot(TENANT), &request, &unlimited_guard()).unwrap();
         assert_eq!((later.records.len(), later.flaw), (0, None), "at {offset}");
     }
     assert!(told > 20, "{told} answers told of damage");

@@ -1,6 +1,6 @@
 //! Records of three collectors whose sequences and part ids collide, against the naive reference and against one store.
 
-use super::fixture::{NOW, TENANT, exact, new_logs, patient_guard, range, record, request_of, text};
+use super::fixture::{NOW, TENANT, exact, new_logs, range, record, request_of, text, unlimited_guard};
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
 use engine::{Peer, RemoteFile, RemoteParts, SideFiles};
@@ -216,7 +216,7 @@ fn without_ids(result: &impl std::fmt::Debug) -> String {
 fn all_pages(snapshot: &Snapshot, mut request: SearchRequest) -> Vec<Record> {
     let mut found = Vec::new();
     loop {
-        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None);
         found.extend(result.records);
         // The cursor travels as text.
@@ -230,7 +230,7 @@ fn follow(snapshot: &Snapshot, filter: &Filter, after: &mut ArrivalCursor, backl
     let (mut found, mut missed) = (Vec::new(), 0);
     loop {
         let request = TailRequest { filter: filter.clone(), after: after.clone(), records_max: 3, backlog_max };
-        let result = tail(snapshot, &request, &patient_guard()).unwrap();
+        let result = tail(snapshot, &request, &unlimited_guard()).unwrap();
         missed += result.missed;
         let Some(first) = result.records.into_iter().next() else {
             *after = result.next;
@@ -260,14 +260,14 @@ proptest! {
 
         let mut exported = Vec::new();
         let input = ExportRequest { filter: filter.clone(), range, before: None, columns: None };
-        export(&snapshot, &input, &patient_guard(), &mut |row| {
+        export(&snapshot, &input, &unlimited_guard(), &mut |row| {
             exported.extend(if let ExportRow::Record(record) = row { Some(record) } else { None });
             ControlFlow::Continue(())
         }).unwrap();
         prop_assert_eq!(exact(&exported), exact(&want));
 
         let input = MatchingRequest { filter: filter.clone(), range, records_max: Some(1_000) };
-        let listed = matching(&snapshot, &input, &patient_guard()).unwrap().sequences.into_iter();
+        let listed = matching(&snapshot, &input, &unlimited_guard()).unwrap().sequences.into_iter();
         let listed: BTreeSet<_> = listed.flat_map(|(id, all)| all.into_iter().map(move |one| (id, one))).collect();
         prop_assert_eq!(listed, want.iter().map(|record| (record.position.collector, record.position.sequence)).collect());
 
@@ -292,13 +292,13 @@ proptest! {
             let is_late = |record: &&Record| record.position.time < range.start && is_new(record);
             let count = fleet.matching(&Filter::All, range).len() + fleet.records.iter().filter(is_late).count();
             let input = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range, rows_max: 1_000, now: NOW };
-            prop_assert_eq!(pipeline_with_late(&snapshot, &input, Some(&cursor), &patient_guard()).unwrap().matched, count as u64);
+            prop_assert_eq!(pipeline_with_late(&snapshot, &input, Some(&cursor), &unlimited_guard()).unwrap().matched, count as u64);
         }
 
         let all = fleet.matching(&Filter::All, TimeRange::ALL);
         for (place, record) in all.iter().enumerate().step_by(7) {
             let input = ContextRequest { position: record.position, before: 2, after: 2, is_of_stream: false };
-            let around = context(&snapshot, &input, &patient_guard()).unwrap();
+            let around = context(&snapshot, &input, &unlimited_guard()).unwrap();
             let found: Vec<Record> = around.after.into_iter().chain(around.record).chain(around.before).collect();
             prop_assert_eq!(exact(&found), exact(&&all[place.saturating_sub(2)..all.len().min(place + 3)]));
         }
@@ -307,7 +307,7 @@ proptest! {
     #[test]
     fn figures_of_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Logs, plain_log())) {
         let results = |snapshot: &Snapshot| {
-            let (guard, filter) = (patient_guard(), Filter::All);
+            let (guard, filter) = (unlimited_guard(), Filter::All);
             let (range, bucket) = (TimeRange { start: Timestamp(0), end: Timestamp(4) }, TimeStep::utc(Duration::from_nanos(4)));
             let piped = [
                 "| stats count(), sum(took), count_distinct(took) by service",
@@ -340,7 +340,7 @@ proptest! {
     #[test]
     fn traces_over_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Spans, any_span())) {
         let results = |snapshot: &Snapshot| {
-            let (guard, range) = (patient_guard(), TimeRange::ALL);
+            let (guard, range) = (unlimited_guard(), TimeRange::ALL);
             let present = model::Present { signal: Signal::Spans, ..NOW.into() };
             let filter = search_lang::parse("service:pay", present).unwrap();
             let listed = [TracesOrder::Newest, TracesOrder::Slowest].map(|order| {
@@ -410,9 +410,9 @@ fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
     let remote = &fleet.owners[1].1;
     let first = SearchRequest { limit: 10, ..request_of(Filter::All) };
     let want = fleet.matching(&Filter::All, TimeRange::ALL);
-    assert_eq!(search(&fleet.snapshot(), &first, &patient_guard()).unwrap().records, want[..10]);
+    assert_eq!(search(&fleet.snapshot(), &first, &unlimited_guard()).unwrap().records, want[..10]);
     assert_eq!(remote.opened.lock().unwrap().len(), 4);
-    let (snapshot, guard) = (fleet.snapshot(), patient_guard());
+    let (snapshot, guard) = (fleet.snapshot(), unlimited_guard());
     scanning::prefetching(snapshot.parts().iter(), &guard).next();
     assert_eq!(remote.prefetched.lock().unwrap().len(), 4 + 9);
     for limit in [7, 28, 1_000] {
@@ -428,7 +428,7 @@ fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
         let fleet = with_remote_parts(2);
         let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
         fleet.owners[1].1.failing.store(call, Relaxed);
-        let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+        let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
         assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
         failures += u32::from(result.cut_short.is_some());

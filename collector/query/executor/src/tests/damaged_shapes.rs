@@ -1,6 +1,6 @@
 //! A search in a part whose stored shapes are damaged reads the texts instead.
 
-use super::fixture::{NOW, TENANT, new_logs, patient_guard, record};
+use super::fixture::{NOW, TENANT, new_logs, record, unlimited_guard};
 use crate::matching::matches_of;
 use crate::scan::{Scan, Window};
 use model::{Record, Signal, TimeRange};
@@ -36,8 +36,9 @@ fn damaged_shapes_are_tried_once_for_a_part_and_nothing_is_missed() {
         let filter = search_lang::parse(compiled, NOW).unwrap();
         let store = open();
         let snapshot = store.snapshot(TENANT);
-        let scan = Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &super::fixture::patient_guard()).unwrap();
-        let (result, _) = matches_of(&scan, None, &patient_guard()).unwrap();
+        let scan =
+            Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &super::fixture::unlimited_guard()).unwrap();
+        let (result, _) = matches_of(&scan, None, &unlimited_guard()).unwrap();
         assert_eq!(result.matched, want, "{compiled}");
         let read = scan.sources.work().index_bytes_read;
         assert!(read < 2 * bytes.len() as u64, "{compiled} read {read} bytes of an index of {}", bytes.len());

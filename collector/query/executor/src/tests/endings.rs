@@ -1,6 +1,6 @@
 use super::fixture::{
-    LookingClock, NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, request_of, sealed_snapshot_of,
-    snapshot_of, store_with_parts,
+    NOW, SteppingClock, TENANT, exact, guard_of, new_logs, record, request_of, sealed_snapshot_of, snapshot_of,
+    store_with_parts, unlimited_guard,
 };
 use crate::{
     CutShort, HistogramRequest, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest, histogram,
@@ -34,7 +34,7 @@ fn a_search_whose_time_is_up_gives_what_it_found_and_says_so() {
     let result = search(&snapshot, &request, &guard_of(1, 1 << 30)).unwrap();
     assert_eq!((result.records.len(), result.scanned, result.cut_short), (0, 0, Some(CutShort::Deadline)));
     let resumed = SearchRequest { before: result.next, limit: 1, ..request.clone() };
-    let result = search(&snapshot, &resumed, &patient_guard()).unwrap();
+    let result = search(&snapshot, &resumed, &unlimited_guard()).unwrap();
     assert_eq!(result.records[0].position.time, Timestamp(5_000), "nothing is lost between the two");
 
     let rare = SearchRequest { filter: Filter::Exists(Field::SpanId), ..request };
@@ -50,7 +50,7 @@ fn a_search_whose_time_is_up_gives_what_it_found_and_says_so() {
 fn a_search_whose_caller_is_gone_ends_without_a_result() {
     let is_cancelled = Arc::new(AtomicBool::new(false));
     let told = is_cancelled.clone();
-    let clock = Arc::new(LookingClock {
+    let clock = Arc::new(SteppingClock {
         looks: AtomicU64::new(0),
         at_look: Box::new(move |look| told.store(look == 2, Ordering::Relaxed)),
     });
@@ -87,7 +87,7 @@ fn a_search_without_memory_gives_what_fits_and_says_so() {
 #[test]
 fn a_result_is_charged_as_long_as_it_is_held() {
     let budget = MemoryBudget::new(1 << 30);
-    let clock = Arc::new(LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock, Duration::MAX, Arc::default(), budget.clone());
     let snapshot = snapshot_of(&[record(&"x".repeat(100_000))]);
     let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
@@ -105,14 +105,14 @@ fn while_a_replay_runs_every_result_says_so_first() {
     store.append(vec![new]);
     store.set_replaying(true);
     let snapshot = store.snapshot(TENANT);
-    for guard in [patient_guard(), guard_of(1, 1 << 30), guard_of(1 << 30, 0)] {
+    for guard in [unlimited_guard(), guard_of(1, 1 << 30), guard_of(1 << 30, 0)] {
         let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
         assert_eq!(result.cut_short, Some(CutShort::Replaying));
     }
     let nothing = SearchRequest { limit: 0, ..request_of(Filter::All) };
-    assert_eq!(search(&snapshot, &nothing, &patient_guard()).unwrap().cut_short, Some(CutShort::Replaying));
+    assert_eq!(search(&snapshot, &nothing, &unlimited_guard()).unwrap().cut_short, Some(CutShort::Replaying));
     store.set_replaying(false);
-    let result = search(&store.snapshot(TENANT), &request_of(Filter::All), &patient_guard()).unwrap();
+    let result = search(&store.snapshot(TENANT), &request_of(Filter::All), &unlimited_guard()).unwrap();
     assert_eq!((result.records.len(), result.cut_short), (1, None));
 }
 
@@ -123,7 +123,7 @@ fn nested(depth: usize) -> Filter {
 #[test]
 fn a_filter_beyond_the_limits_is_refused() {
     let snapshot = snapshot_of_count(3);
-    let ask = |filter| search(&snapshot, &request_of(filter), &patient_guard()).map(|result| result.records.len());
+    let ask = |filter| search(&snapshot, &request_of(filter), &unlimited_guard()).map(|result| result.records.len());
     assert_eq!(ask(nested(FILTER_DEPTH_MAX + 1)), Err(QueryError::FilterTooDeep));
     let many = |count| Filter::And(vec![Filter::Exists(Field::Body); count]);
     assert_eq!(ask(many(FILTER_CONDITIONS_MAX)), Ok(3));
@@ -136,10 +136,10 @@ fn the_deepest_query_of_the_language_is_answered() {
     let snapshot = snapshot_of_count(3);
     let deep = format!("{}line{}", "-(x OR y z OR -(".repeat(32), "))".repeat(32));
     let filter = search_lang::parse(&deep, NOW).unwrap();
-    assert!(search(&snapshot, &request_of(filter), &patient_guard()).is_ok());
+    assert!(search(&snapshot, &request_of(filter), &unlimited_guard()).is_ok());
     let wide = "a OR level:[debug TO error] ".repeat(500);
     let filter = search_lang::parse(&wide, NOW).unwrap();
-    assert_eq!(search(&snapshot, &request_of(filter), &patient_guard()).unwrap().matched, 3);
+    assert_eq!(search(&snapshot, &request_of(filter), &unlimited_guard()).unwrap().matched, 3);
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn snapshot_of_parts_by_turns(parts: i64) -> Snapshot {
 /// A guard of this much memory, and how much of it is used.
 fn guard_with(memory_bytes: u64) -> (QueryGuard, MemoryBudget) {
     let memory = MemoryBudget::new(memory_bytes);
-    let clock = Arc::new(LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
     (QueryGuard::new(clock, Duration::MAX, Arc::default(), memory.clone()), memory)
 }
 
@@ -185,7 +185,7 @@ mod suite_limits {
     #[test]
     fn the_deepest_filter_fits_the_stack() {
         let ask = || {
-            search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &patient_guard())
+            search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &unlimited_guard())
                 .map(|result| result.records.len())
         };
         assert_eq!(

@@ -20,12 +20,12 @@ pub(crate) const TENANT: TenantId = TenantId(16);
 pub(crate) const NOW: Timestamp = Timestamp(1_795_516_200_000_000_000);
 
 /// A clock that advances a second on each read, and calls a hook each time.
-pub(crate) struct LookingClock {
+pub(crate) struct SteppingClock {
     pub(crate) looks: AtomicU64,
     pub(crate) at_look: Box<dyn Fn(u64) + Send + Sync>,
 }
 
-impl Clock for LookingClock {
+impl Clock for SteppingClock {
     fn now(&self) -> Timestamp {
         NOW
     }
@@ -39,7 +39,7 @@ impl Clock for LookingClock {
 
 /// A guard that stops a query at its look of this number, and has so much memory.
 pub(crate) fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
-    let clock = LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) };
+    let clock = SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) };
     let memory = MemoryBudget::new(memory_bytes);
     QueryGuard::new(Arc::new(clock), Duration::from_secs(looks), Arc::new(AtomicBool::new(false)), memory)
 }
@@ -62,7 +62,7 @@ pub(crate) fn guard_with_grace(looks: u64, memory_bytes: u64) -> QueryGuard {
 }
 
 /// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
-pub(crate) fn patient_guard() -> QueryGuard {
+pub(crate) fn unlimited_guard() -> QueryGuard {
     guard_of(u64::from(u32::MAX), 1 << 40).with_worker_pool(Arc::new(ThreeWorkers)).with_worker_per_group()
 }
 
@@ -167,7 +167,7 @@ pub(crate) fn request_of(filter: Filter) -> SearchRequest {
 pub(crate) fn check(query: &str, records: &[Record], want: &[usize]) {
     let filter = search_lang::parse(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
     for (place, snapshot) in [("head", snapshot_of(records)), ("part", sealed_snapshot_of(records))] {
-        let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+        let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
         let mut found: Vec<usize> = result.records.iter().map(index_of).collect();
         found.sort_unstable();
         assert_eq!(found, want, "in the {place}, query: {query}");

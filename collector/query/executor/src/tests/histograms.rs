@@ -1,4 +1,4 @@
-use super::fixture::{Dataset, dataset, guard_of, patient_guard, range, record, snapshot_of};
+use super::fixture::{Dataset, dataset, guard_of, range, record, snapshot_of, unlimited_guard};
 use crate::{CutShort, HistogramRequest, HistogramResult, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
@@ -38,7 +38,7 @@ proptest! {
         // All time has more buckets than a histogram.
         let range = range.intersect(TimeRange { start: Timestamp(-3), end: Timestamp(40) });
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(width.unsigned_abs())) };
-        let result = histogram(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = histogram(&dataset.snapshot, &request, &unlimited_guard().in_slices_of(slice_records)).unwrap();
         let want = naive_counts(&dataset, &request, width);
         prop_assert_eq!(counts(&result), want.clone());
         prop_assert_eq!(result.matched, want.values().sum::<u64>());
@@ -60,11 +60,11 @@ fn buckets_begin_at_multiples_of_their_width_and_empty_ones_are_there() {
     let mut record = record("x");
     record.position.time = Timestamp(25);
     record.severity = Severity(18);
-    let result = histogram(&snapshot_of(&[record]), &request(13, 41, 10), &patient_guard()).unwrap();
+    let result = histogram(&snapshot_of(&[record]), &request(13, 41, 10), &unlimited_guard()).unwrap();
     let shown: Vec<(i64, u64)> = result.buckets.iter().map(|bucket| (bucket.start.0, bucket.count)).collect();
     assert_eq!(shown, [(10, 0), (20, 1), (30, 0), (40, 0)]);
     assert_eq!(result.buckets[1].levels().find(|(_, count)| *count > 0), Some((Some(Level::Error), 1)));
-    let without = HistogramResult::without_records(&request(13, 41, 10), &patient_guard()).unwrap();
+    let without = HistogramResult::without_records(&request(13, 41, 10), &unlimited_guard()).unwrap();
     assert_eq!(without.buckets.len(), 4);
 }
 
@@ -73,16 +73,16 @@ fn the_ends_of_time_are_survived() {
     let snapshot = snapshot_of(&[record("x")]);
     let day = 86_400_000_000_000;
     let whole = request(i64::MIN, i64::MAX, day * 365);
-    let result = histogram(&snapshot, &whole, &patient_guard()).unwrap();
+    let result = histogram(&snapshot, &whole, &unlimited_guard()).unwrap();
     assert_eq!((result.matched, result.buckets[0].start), (1, Timestamp::MIN));
     let widest = HistogramRequest { bucket: model::TimeStep::utc(Duration::MAX), ..whole };
-    assert_eq!(histogram(&snapshot, &widest, &patient_guard()).unwrap().matched, 1);
+    assert_eq!(histogram(&snapshot, &widest, &unlimited_guard()).unwrap().matched, 1);
 }
 
 #[test]
 fn what_cannot_be_counted_is_refused() {
     let snapshot = snapshot_of(&[record("x")]);
-    let ask = |request| histogram(&snapshot, &request, &patient_guard()).map(|result| result.matched);
+    let ask = |request| histogram(&snapshot, &request, &unlimited_guard()).map(|result| result.matched);
     assert_eq!(ask(request(0, 10, 0)), Err(QueryError::BucketWithoutWidth));
     assert_eq!(ask(request(0, 20_001, 1)), Err(QueryError::TooManyBuckets { buckets: 20_001 }));
     assert_eq!(ask(request(0, 20_000, 1)), Ok(0));

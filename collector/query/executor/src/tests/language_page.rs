@@ -3,7 +3,7 @@
 //! In its blocks named `search` a line is a query; behind it, `+` is a record that it finds and `-` one that it does not:
 //! attributes where it begins with a brace, else a body; words `@name=value` before that are fields of the record. In blocks named `search errors` each line is refused.
 
-use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of};
+use super::fixture::{NOW, record, record_with, request_of, sealed_snapshot_of, snapshot_of, unlimited_guard};
 use crate::search;
 use model::{Level, Record, Severity, Value};
 use std::sync::Arc;
@@ -77,7 +77,7 @@ fn every_example_of_the_page_holds() {
             let naive = testkit::naive::matches(&filter, &example(text));
             assert_eq!(naive, want, "the reference: {text:?}, {filter:?}");
             for snapshot in [snapshot_of(&[example(text)]), sealed_snapshot_of(&[example(text)])] {
-                let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+                let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
                 assert_eq!(result.matched == 1, want, "{text:?}, {filter:?}");
             }
         }

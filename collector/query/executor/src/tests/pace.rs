@@ -1,6 +1,6 @@
 //! How soon a query notices that it must stop, whatever it is doing. Work is counted, not time.
 
-use super::fixture::{LookingClock, NOW, record, record_with, request_of, snapshot_of, text};
+use super::fixture::{NOW, SteppingClock, record, record_with, request_of, snapshot_of, text};
 use crate::{QueryGuard, search};
 use basics::MemoryBudget;
 use model::{Record, Stream, Value};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// How often the guard looks while a query that matches nothing runs.
 fn looks(query: &str, records: &[Record]) -> u64 {
-    let clock = Arc::new(LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
+    let clock = Arc::new(SteppingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 30));
     let filter = search_lang::parse(query, NOW).unwrap();
     let result = search(&snapshot_of(records), &request_of(filter), &guard).unwrap();

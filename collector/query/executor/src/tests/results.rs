@@ -1,4 +1,4 @@
-use super::fixture::{Dataset, dataset, exact, guard_of, patient_guard, range, record, request_of, snapshot_of};
+use super::fixture::{Dataset, dataset, exact, guard_of, range, record, request_of, snapshot_of, unlimited_guard};
 use crate::{CutShort, QueryGuard, SearchRequest, SearchResult, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
@@ -64,7 +64,7 @@ proptest! {
     ) {
         let want = dataset.expected_records(&request);
         let mut pages = Vec::new();
-        let found = all_pages(&dataset, &request, slice_records, patient_guard, |result| {
+        let found = all_pages(&dataset, &request, slice_records, unlimited_guard, |result| {
             assert_eq!(result.cut_short, None);
             assert!(result.scanned >= result.matched && result.matched >= result.records.len() as u64, "{result:?}");
             pages.push(result.records.len());
@@ -79,7 +79,7 @@ proptest! {
     fn every_operator_is_judged_like_the_reference(dataset in dataset(), filters in vec(generate::simple_filter(), 24)) {
         for filter in filters {
             let request = request_of(filter);
-            let result = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
             prop_assert_eq!(result.matched, result.records.len() as u64);
             prop_assert_eq!(result.next, None);
@@ -135,7 +135,7 @@ fn a_search_stops_when_nothing_newer_can_follow() {
     let term = Term { text: "line".into(), is_open_start: false, is_open_end: false };
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
     let request = SearchRequest { limit: 2, ..request_of(filter) };
-    let result = search(&snapshot, &request, &patient_guard()).unwrap();
+    let result = search(&snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(bodies(&result), [r#"Str("line 9999")"#, r#"Str("line 9998")"#]);
     assert!(result.scanned < 2_000, "{} records scanned", result.scanned);
     assert_eq!(result.next, result.records.last().map(|record| record.position));
@@ -157,7 +157,7 @@ fn times_in_the_filter_keep_the_search_from_reading_the_rest() {
     };
     let filter =
         Filter::And(vec![compare(model::Comparison::Greater, 10), compare(model::Comparison::LessOrEqual, 20)]);
-    let result = search(&snapshot_of(&records), &request_of(filter), &patient_guard()).unwrap();
+    let result = search(&snapshot_of(&records), &request_of(filter), &unlimited_guard()).unwrap();
     assert_eq!((result.scanned, result.matched), (10, 10));
 }
 
@@ -165,7 +165,7 @@ fn times_in_the_filter_keep_the_search_from_reading_the_rest() {
 fn a_limit_of_zero_finds_nothing_and_any_other_is_no_reason_to_reserve() {
     let snapshot = snapshot_of(&[record("a"), record("b")]);
     let request = |limit| SearchRequest { limit, ..request_of(Filter::All) };
-    let result = search(&snapshot, &request(0), &patient_guard()).unwrap();
+    let result = search(&snapshot, &request(0), &unlimited_guard()).unwrap();
     assert_eq!((result.records.len(), result.next), (0, None));
     let result = search(&snapshot, &request(usize::MAX), &guard_of(1 << 30, 1 << 20)).unwrap();
     assert_eq!((result.records.len(), result.next, result.cut_short), (2, None, None));
@@ -179,7 +179,7 @@ fn a_range_leaves_out_its_end() {
     }
     let range = TimeRange { start: Timestamp(5), end: Timestamp(7) };
     let request = SearchRequest { range, ..request_of(Filter::All) };
-    let result = search(&snapshot_of(&records), &request, &patient_guard()).unwrap();
+    let result = search(&snapshot_of(&records), &request, &unlimited_guard()).unwrap();
     assert_eq!(bodies(&result), [r#"Str("b")"#, r#"Str("a")"#]);
 }
 
@@ -196,7 +196,7 @@ fn following_finds_exactly_what_arrived_later_whatever_its_time() {
             after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
             ..request_of(Filter::All)
         };
-        let result = search(&snapshot, &request, &patient_guard()).unwrap();
+        let result = search(&snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!((result.records.len(), result.scanned, result.next), (want, want as u64, None), "after {after}");
     }
 }

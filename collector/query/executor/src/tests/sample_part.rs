@@ -4,7 +4,7 @@
 //! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; older ones stay
 //! unchanged.
 
-use super::fixture::{NOW, TENANT, patient_guard, request_of};
+use super::fixture::{NOW, TENANT, request_of, unlimited_guard};
 use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search};
 use basics::{Disk, TenantId, Timestamp};
 use engine::MergeOutcome;
@@ -202,7 +202,7 @@ fn result_of(snapshot: &Snapshot, compiled: &str) -> String {
     let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{compiled}: {error}"));
     if pipes.is_empty() {
         let request = SearchRequest { limit: 1_000, ..request_of(filter) };
-        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None, "{compiled}");
         // All of each record once; then what tells records apart.
         let line = |record: &Record| match compiled.is_empty() {
@@ -212,7 +212,7 @@ fn result_of(snapshot: &Snapshot, compiled: &str) -> String {
         return result.records.iter().map(line).collect();
     }
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
-    let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+    let result = pipeline(snapshot, &request, &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None, "{compiled}");
     let PipelineRows::Table { columns, rows } = result.rows else { panic!("{compiled} makes a table") };
     let shown = |cell: &Cell| match cell {

@@ -1,6 +1,6 @@
 //! Parts whose JSON and logfmt lines are in columns return the same lines and results as the naive reference.
 
-use super::fixture::{Dataset, NOW, TENANT, check, exact, new_logs, patient_guard, record, request_of};
+use super::fixture::{Dataset, NOW, TENANT, check, exact, new_logs, record, request_of, unlimited_guard};
 use super::fixture::{guard_of, sealed_snapshot_of, store_with_parts, text};
 use crate::{SearchRequest, search};
 use basics::{MIB, Timestamp};
@@ -123,7 +123,7 @@ proptest! {
         dataset in shredded_dataset(), filters in vec(prop_oneof![4 => body_filter(), 1 => generate::simple_filter()], 48),
     ) {
         for request in [Filter::All].into_iter().chain(filters).map(request_of) {
-            let result = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(result.cut_short, None);
             prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
         }
@@ -155,7 +155,7 @@ fn conditions_on_fields_and_messages_read_no_lines() {
         ("message:done", 40),
     ];
     for (query, want) in cases {
-        let result = search(&snapshot, &request_for(query), &patient_guard()).unwrap();
+        let result = search(&snapshot, &request_for(query), &unlimited_guard()).unwrap();
         assert_eq!((result.matched, result.work.groups_with_texts), (want, 0), "{query}");
     }
 }
@@ -180,7 +180,7 @@ fn lines_whose_keys_all_differ_come_back() {
     let line = |number| format!(r#"{{"n":{number},"key{number}":"{}"}}"#, "x".repeat(1_000));
     let snapshot = part_of((0..1_500).map(line), PartSettings::SEALED);
     for query in ["body.n=1234", "body.key1234:x*", "key1234"] {
-        let found = search(&snapshot, &request_for(query), &patient_guard()).unwrap().records;
+        let found = search(&snapshot, &request_for(query), &unlimited_guard()).unwrap().records;
         assert_eq!(Vec::from_iter(found.into_iter().map(|record| record.body)), [text(&line(1234))], "{query}");
     }
 }

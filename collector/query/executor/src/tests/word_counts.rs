@@ -1,7 +1,7 @@
 //! Counts of words and phrases over several parts and workers, against the naive reference. The vocabulary is small, so
 //! that the same word stands in shapes, in variables, in attributes and behind escapes.
 
-use super::fixture::{NOW, TENANT, new_logs, patient_guard, range, record, store_with_parts, text};
+use super::fixture::{NOW, TENANT, new_logs, range, record, store_with_parts, text, unlimited_guard};
 use crate::{Cell, PipelineRequest, PipelineRows, pipeline};
 use basics::Timestamp;
 use model::{Record, Stream, Value};
@@ -69,7 +69,7 @@ proptest! {
             let matches = |record: &&Record| range.contains(record.position.time) && testkit::naive::matches(&filter, record);
             let want = i64::try_from(kept.iter().filter(matches).count()).unwrap();
             let request = PipelineRequest { filter, pipes, range, rows_max: 1, now: NOW };
-            let result = pipeline(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+            let result = pipeline(&store.snapshot(TENANT), &request, &unlimited_guard()).unwrap();
             let PipelineRows::Table { rows, .. } = result.rows else { panic!("a count is a table") };
             prop_assert!(matches!(rows[0][0], Cell::Value(Value::Int(count)) if count == want), "{}: {:?}, not {}", compiled, rows, want);
         }

@@ -1,7 +1,7 @@
 mod as_sent;
 
 use super::*;
-use crate::tests::fixture::{TENANT, patient_guard};
+use crate::tests::fixture::{TENANT, unlimited_guard};
 use basics::{Clock, MemoryBudget, Timestamp};
 use engine::PartSettings;
 use model::Signal;
@@ -51,7 +51,7 @@ fn dataset() -> Snapshot {
 
 #[test]
 fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
-    let result = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
+    let result = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &unlimited_guard()).unwrap();
     assert_eq!(ids(&result), [2]);
     let found = &result.traces[0];
     assert_eq!((found.spans, found.errors, found.matched), (3, 1, 1));
@@ -64,8 +64,9 @@ fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
 
 #[test]
 fn the_newest_traces_are_those_whose_match_began_last() {
-    let newest =
-        |query, limit| ids(&traces(&dataset(), &request(query, TracesOrder::Newest, limit), &patient_guard()).unwrap());
+    let newest = |query, limit| {
+        ids(&traces(&dataset(), &request(query, TracesOrder::Newest, limit), &unlimited_guard()).unwrap())
+    };
     assert_eq!(newest("", 10), [1, 3, 2], "a late span makes its trace the newest");
     assert_eq!(newest("", 2), [1, 3]);
     assert_eq!(newest("service:gateway", 10), [3, 2, 1]);
@@ -75,7 +76,7 @@ fn the_newest_traces_are_those_whose_match_began_last() {
 #[test]
 fn the_slowest_traces_are_exact_over_the_whole_range() {
     let slowest = |query, limit| {
-        ids(&traces(&dataset(), &request(query, TracesOrder::Slowest, limit), &patient_guard()).unwrap())
+        ids(&traces(&dataset(), &request(query, TracesOrder::Slowest, limit), &unlimited_guard()).unwrap())
     };
     assert_eq!(slowest("service:gateway", 2), [1, 2]);
     assert_eq!(slowest("", 3), [1, 2, 3]);
@@ -84,7 +85,7 @@ fn the_slowest_traces_are_exact_over_the_whole_range() {
 #[test]
 fn matches_that_are_alike_in_length_and_time_do_not_pile_up() {
     let alike = (1..=200).map(|trace| span("cron", "tick", (trace, 1, 0), 100, 5)).collect();
-    let result = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &patient_guard()).unwrap();
+    let result = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &unlimited_guard()).unwrap();
     assert_eq!(ids(&result), [1, 2, 3]);
 }
 
@@ -124,13 +125,13 @@ fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
 #[test]
 fn one_trace_comes_with_all_its_spans_in_order() {
     let id = TraceId::new([2; 16]).unwrap();
-    let found = trace(&dataset(), id, 10, &patient_guard()).unwrap();
+    let found = trace(&dataset(), id, 10, &unlimited_guard()).unwrap();
     let starts: Vec<i64> = found.records.iter().map(|record| record.position.time.0).collect();
     assert_eq!((starts, found.has_more), (vec![200, 210, 230], false));
     assert_eq!(TraceSummary::of(id, &found.records).unwrap().errors, 1);
-    let cut = trace(&dataset(), id, 2, &patient_guard()).unwrap();
+    let cut = trace(&dataset(), id, 2, &unlimited_guard()).unwrap();
     assert_eq!((cut.records.len(), cut.has_more), (2, true));
-    assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &patient_guard()).unwrap().records.is_empty());
+    assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &unlimited_guard()).unwrap().records.is_empty());
 }
 
 #[test]
@@ -145,7 +146,7 @@ fn a_trace_that_is_too_long_keeps_its_root_then_errors_then_the_longest() {
     for is_sealed in [false, true] {
         let snapshot = stored(&requests, is_sealed);
         let kept = |limit| {
-            let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), limit, &patient_guard()).unwrap();
+            let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), limit, &unlimited_guard()).unwrap();
             (found.records.iter().map(|record| record.position.time.0).collect::<Vec<_>>(), found.has_more)
         };
         assert_eq!(kept(1), (vec![1], true));
@@ -167,8 +168,8 @@ fn a_trace_without_its_root_is_named_by_its_first_span() {
         {
             let snapshot = stored(&requests[..count], is_sealed);
             let listed =
-                traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
-            let whole = trace(&snapshot, listed.trace_id, 10, &patient_guard()).unwrap();
+                traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
+            let whole = trace(&snapshot, listed.trace_id, 10, &unlimited_guard()).unwrap();
             for summary in [TraceSummary::of(listed.trace_id, &whole.records).unwrap(), listed] {
                 let [found_root, found_first] = [summary.root, summary.first]
                     .map(|span| span.map(|span| format!("{} {}", span.service, span.name)));

@@ -9,7 +9,7 @@ use testkit::{generate, naive};
 use text_index::fold;
 
 /// The guards of the test fixture belong to the build of this crate that `executor` links.
-fn patient_guard() -> QueryGuard {
+fn unlimited_guard() -> QueryGuard {
     QueryGuard::new(Arc::new(Standing), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 40))
 }
 
@@ -20,7 +20,7 @@ fn visited(term: &str, texts: &[String]) -> Vec<usize> {
         found.push(text);
         Ok(())
     };
-    Prefilter::new(term).visit(&column, 0..texts.len(), &patient_guard(), visit).unwrap();
+    Prefilter::new(term).visit(&column, 0..texts.len(), &unlimited_guard(), visit).unwrap();
     found
 }
 
@@ -59,7 +59,7 @@ fn only_hangul_on_its_own_is_certain() {
             sights.push(sight);
             Ok(())
         };
-        Prefilter::new(term).visit(&column, 0..1, &patient_guard(), visit).unwrap();
+        Prefilter::new(term).visit(&column, 0..1, &unlimited_guard(), visit).unwrap();
         sights
     };
     assert_eq!(sights("검색", "로그검색이"), [Sight::Certain]);
@@ -103,7 +103,7 @@ proptest! {
             assert!(is_true, "{term:?} in {:?}", texts[index]);
             Ok(())
         };
-        Prefilter::new(&term.text).visit(&column, 0..texts.len(), &patient_guard(), visit).unwrap();
+        Prefilter::new(&term.text).visit(&column, 0..texts.len(), &unlimited_guard(), visit).unwrap();
         prop_assert!(found.is_sorted() && found.windows(2).all(|pair| pair[0] != pair[1]));
     }
 

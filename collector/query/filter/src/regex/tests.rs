@@ -1,6 +1,6 @@
 use super::*;
 use crate::tests::fixture::{
-    check, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text,
+    check, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text, unlimited_guard,
 };
 use executor::{QueryError, search};
 use model::{Filter, Record, TextTarget, TraceId, Value};
@@ -209,7 +209,7 @@ proptest! {
             let want = want.count() as u64;
             let filter = Filter::Regex { target: TextTarget::Field(model::Field::Body), regex: regex.as_str().into() };
             for snapshot in [&head, &part] {
-                let result = search(snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+                let result = search(snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
                 prop_assert_eq!(result.matched, want, "{}", &regex);
             }
         }
@@ -258,7 +258,7 @@ fn nothing_is_folded_or_composed() {
 fn an_expression_that_is_invalid_or_too_large_is_refused_however_it_came_here() {
     let ask = |regex: &str| {
         let filter = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
-        search(&snapshot_of(&[record("x")]), &request_of(filter), &patient_guard()).map(|result| result.matched)
+        search(&snapshot_of(&[record("x")]), &request_of(filter), &unlimited_guard()).map(|result| result.matched)
     };
     assert_eq!(ask("(x"), Err(QueryError::RegexRefused));
     assert_eq!(ask(r"\w{900}"), Err(QueryError::RegexRefused));
@@ -267,7 +267,7 @@ fn an_expression_that_is_invalid_or_too_large_is_refused_however_it_came_here() 
     let many = |count: usize| {
         let one = Filter::Regex { target: TextTarget::Anywhere, regex: "x".into() };
         let request = request_of(Filter::Or(vec![one; count]));
-        search(&snapshot_of(&[record("x")]), &request, &patient_guard()).map(|result| result.matched)
+        search(&snapshot_of(&[record("x")]), &request, &unlimited_guard()).map(|result| result.matched)
     };
     assert_eq!(many(16), Ok(1));
     assert_eq!(many(17), Err(QueryError::FilterTooLarge));

@@ -209,8 +209,8 @@ impl Judge<'_> {
 
     fn candidates(&self, field: &Field, column: &Column) -> Vec<Candidate> {
         let values = column.values.iter().filter(|(_, units)| units.len() >= EVIDENCE_MIN);
-        let (said, values): (Vec<_>, Vec<_>) = values.partition(|(value, _)| self.known.says(value));
-        if !said.is_empty() {
+        let (implied, values): (Vec<_>, Vec<_>) = values.partition(|(value, _)| self.known.says(value));
+        if !implied.is_empty() {
             return Vec::new();
         }
         let mut found: Vec<Candidate> =

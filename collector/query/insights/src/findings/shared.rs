@@ -26,23 +26,25 @@ const HAVE_ANOTHER: usize = 30;
 const SHARED_MAX: usize = 5;
 
 /// The attributes for which nearly all of `those` share one value while many of the others have a different one. Values
-/// that occur in `said` are left out.
-pub(super) fn shared(those: &[Record], others: &[Record], said: &str) -> Vec<SharedValue> {
+/// that occur in `headline` are left out.
+pub(super) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec<SharedValue> {
     let Some(example) = those.first() else { return Vec::new() };
     let stream = &example.stream;
     let attributes = example.attributes.iter().chain(&stream.scope).chain(&stream.resource);
     let mut found: Vec<SharedValue> = Vec::new();
     for (key, value) in attributes.filter(|(key, _)| &**key != "service.name") {
-        let Some(text) = text_of(value).filter(|text| !said.contains(&**text)) else {
+        let Some(text) = text_of(value).filter(|text| !headline.contains(&**text)) else {
             continue;
         };
         if found.len() >= SHARED_MAX || found.iter().any(|known| known.field == *key) {
             continue;
         }
         let have_it = those.iter().filter(|record| record.attribute(key) == Some(value)).count();
-        let told: Vec<&Value> = others.iter().filter_map(|record| record.attribute(key)).collect();
-        let have_another = told.iter().filter(|other| **other != value).count();
-        if have_it * 100 >= those.len() * HAVE_IT && have_another > 0 && have_another * 100 >= told.len() * HAVE_ANOTHER
+        let other_values: Vec<&Value> = others.iter().filter_map(|record| record.attribute(key)).collect();
+        let have_another = other_values.iter().filter(|other| **other != value).count();
+        if have_it * 100 >= those.len() * HAVE_IT
+            && have_another > 0
+            && have_another * 100 >= other_values.len() * HAVE_ANOTHER
         {
             let (records, of) = (have_it as u64, those.len() as u64);
             found.push(SharedValue { field: key.clone(), value: text, records, of });

@@ -2,7 +2,7 @@ mod sidecars;
 mod tenants;
 
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, patient_guard};
+use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use model::{Record, RecordPosition, Severity, SpanKind, Value};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
@@ -86,7 +86,7 @@ fn last_hour() -> FindingsRequest {
 }
 
 fn run_query(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
-    let result = findings(logs, spans, &last_hour(), &patient_guard()).unwrap();
+    let result = findings(logs, spans, &last_hour(), &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result
 }
@@ -134,7 +134,7 @@ fn a_message_that_was_not_there_before_is_found_with_what_its_records_share() {
     assert_eq!(shared, [("service.version", "2")]);
     let filter = search_lang::parse(&pattern.query, NOW).unwrap();
     let request = SearchRequest { filter, range: TimeRange::ALL, limit: 100, before: None, after_sequence: None };
-    assert_eq!(search(&logs(bad), &request, &patient_guard()).unwrap().records.len(), 25, "{}", pattern.query);
+    assert_eq!(search(&logs(bad), &request, &unlimited_guard()).unwrap().records.len(), 25, "{}", pattern.query);
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_new_message_that_is_a_map_is_found_by_the_trouble_of_its_service() {
 /// What a query about the last hour finds at a moment.
 fn run_query_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let range = TimeRange { start: Timestamp(now - 60 * MINUTE), end: Timestamp(now + 1) };
-    findings(logs, spans, &FindingsRequest { range, limit: 10 }, &patient_guard()).unwrap()
+    findings(logs, spans, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap()
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn what_ended_before_the_range_is_left_out() {
     let logs = logs(|number| (80..90).contains(&number).then(|| "disk full".to_owned()));
     let found_from = |start: i64| {
         let request = FindingsRequest { range: TimeRange { start: Timestamp(start), end: NOW }, limit: 10 };
-        let result = findings(&logs, &spans, &request, &patient_guard()).unwrap();
+        let result = findings(&logs, &spans, &request, &unlimited_guard()).unwrap();
         (result.faults.len(), result.patterns.len())
     };
     assert_eq!(found_from(minute(89)), (1, 1));

@@ -102,16 +102,16 @@ fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
     counts.retain(|_, (count, _)| *count >= SUGGESTING_MIN && *count * 100 >= bad.len() * SUGGESTING_SHARE);
     let mut found = Vec::new();
     for ((field, value), (count, is_of_resource)) in counts {
-        let told: Vec<Box<str>> = good.iter().filter_map(|record| text_of(record.attribute(field)?)).collect();
+        let good_values: Vec<Box<str>> = good.iter().filter_map(|record| text_of(record.attribute(field)?)).collect();
         // A field that only bad spans have describes the failure.
-        if told.is_empty() {
+        if good_values.is_empty() {
             continue;
         }
         let of_bad = count * 100 / bad.len();
-        let of_good = told.iter().filter(|other| **other == value).count() * 100 / good.len();
-        let distinct = told.iter().collect::<BTreeSet<_>>().len();
+        let of_good = good_values.iter().filter(|other| **other == value).count() * 100 / good.len();
+        let distinct = good_values.iter().collect::<BTreeSet<_>>().len();
         if of_bad >= 3 * of_good {
-            let is_id = distinct * 2 > told.len();
+            let is_id = distinct * 2 > good_values.len();
             found.push(Suspect { field, value, is_of_resource, of_bad, of_good, distinct, is_id });
         }
     }

@@ -223,8 +223,8 @@ fn regressions(sides: [&Profile; 2], is_reversed: bool) -> Vec<Found> {
         // Trouble that is spread over many small operations shows only in their sum.
         if role != StepRole::Call && together.len() > 1 {
             let all = Subject { step: step.clone(), title: "all operations".to_owned(), tallies: together };
-            let is_told = |kind| of_role.iter().any(|(change, evidence)| change.kind == kind && *evidence >= clear);
-            found.extend(all.tested(is_reversed).into_iter().filter(|(change, _)| !is_told(change.kind)));
+            let is_reported = |kind| of_role.iter().any(|(change, evidence)| change.kind == kind && *evidence >= clear);
+            found.extend(all.tested(is_reversed).into_iter().filter(|(change, _)| !is_reported(change.kind)));
         }
         if role != StepRole::Call && !is_reversed {
             found.extend(of_new_operations(sides, step));

@@ -1,6 +1,6 @@
 use super::evidence::{Contrast, Share, clear_from};
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, patient_guard};
+use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use model::{ProxyRole, Severity, SpanKind, TraceId};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
@@ -115,7 +115,7 @@ fn request() -> GateRequest {
 }
 
 fn run_query([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateResult {
-    gate(Sources { logs, spans, guard: &patient_guard() }, request).unwrap()
+    gate(Sources { logs, spans, guard: &unlimited_guard() }, request).unwrap()
 }
 
 /// Checks the verdict, and that some change begins with each text.
@@ -131,7 +131,7 @@ fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateR
 }
 
 #[test]
-fn failures_delays_queries_and_messages_of_a_new_version_are_told() {
+fn failures_delays_queries_and_messages_of_a_new_version_are_reported() {
     check(|it| it.fails = it.second >= 0 && it.number % 20 == 0, Verdict::Worse, &["GET /: 5.0% errors, was 0.0%"]);
     check(|it| it.own_ms = if it.second < 0 { 20 } else { 60 }, Verdict::Worse, &["GET /: p50 is 65ms, was 25ms"]);
     let one_by_one = |it: &mut Visit| (it.queries, it.query_ms) = (if it.second < 0 { 1 } else { 8 }, 1);
@@ -141,7 +141,7 @@ fn failures_delays_queries_and_messages_of_a_new_version_are_told() {
 }
 
 #[test]
-fn calls_that_a_crashing_version_never_sees_are_told() {
+fn calls_that_a_crashing_version_never_sees_are_reported() {
     check(
         |it| it.is_served = !(300..330).contains(&it.second),
         Verdict::Worse,
@@ -150,7 +150,7 @@ fn calls_that_a_crashing_version_never_sees_are_told() {
 }
 
 #[test]
-fn failures_that_are_spread_over_small_or_renamed_operations_are_told() {
+fn failures_that_are_spread_over_small_or_renamed_operations_are_reported() {
     let names: Vec<&'static str> = (0..100).map(|number| &*format!("GET /{number}").leak()).collect();
     let spread = |it: &mut Visit| {
         it.name = names[usize::try_from(it.number.rem_euclid(100)).unwrap()];
@@ -334,7 +334,7 @@ fn a_diff_names_new_and_vanished_calls_and_what_got_better() {
     let [logs, spans] = &fleet(|it| (it.queries, it.own_ms) = if it.second < 0 { (0, 200) } else { (2, 20) });
     let [one, two] = ["1", "2"].map(|version| {
         let side = Side::new("pay", VERSION_FIELD, Some(version), TimeRange { start: time(-WATCHED), end: NOW });
-        profile(Sources { logs, spans, guard: &patient_guard() }, &side).unwrap().0
+        profile(Sources { logs, spans, guard: &unlimited_guard() }, &side).unwrap().0
     });
     let told = |new, old| {
         diff(new, old, ["new", "old"]).into_iter().map(|it| (it.effect, it.kind, it.query)).collect::<Vec<_>>()

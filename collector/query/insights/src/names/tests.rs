@@ -3,7 +3,7 @@ mod typing_errors;
 use super::*;
 use crate::limits::{SOURCE_OPERATIONS_MAX, names_max};
 use crate::tests::fixture::{
-    LookingClock, NOW, Standing, TENANT, new_logs, patient_guard, record, store_with_parts, text,
+    NOW, Standing, SteppingClock, TENANT, new_logs, record, store_with_parts, text, unlimited_guard,
 };
 use basics::Timestamp;
 use live_series::FamilyView;
@@ -25,7 +25,7 @@ fn request(text: &str, kinds: &[NameKind]) -> NamesRequest {
 fn search(names: &mut TenantNames, stores: &[&RecordStore], request: &NamesRequest) -> NamesResult {
     let records: Vec<Snapshot> = stores.iter().map(|store| store.snapshot(TENANT)).collect();
     names
-        .search(&NameSources { records: &records, metrics: None, clock: &Standing }, request, &patient_guard())
+        .search(&NameSources { records: &records, metrics: None, clock: &Standing }, request, &unlimited_guard())
         .unwrap()
 }
 
@@ -197,11 +197,11 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
         store.append(vec![new_logs(number, &[record], None)]);
         seal(&store);
     }
-    let clock = LookingClock { looks: 0.into(), at_look: Box::new(|_| ()) };
+    let clock = SteppingClock { looks: 0.into(), at_look: Box::new(|_| ()) };
     let sources = NameSources { records: &[store.snapshot(TENANT)], metrics: None, clock: &clock };
     let mut names = new_names();
     let mut next = || {
-        let result = names.search(&sources, &request("s", &[NameKind::Service]), &patient_guard()).unwrap();
+        let result = names.search(&sources, &request("s", &[NameKind::Service]), &unlimited_guard()).unwrap();
         (shown(&result).join(", "), result.cut_short)
     };
     assert_eq!(next(), ("Service s3".to_owned(), Some(CutShort::Deadline)));

@@ -1,6 +1,6 @@
 use super::*;
 use crate::tests::fixture::{
-    Dataset, NOW, dataset, guard_of, patient_guard, record, record_with, snapshot_of, standing_guard, text,
+    Dataset, NOW, dataset, guard_of, record, record_with, snapshot_of, standing_guard, text, unlimited_guard,
 };
 use proptest::prelude::*;
 use testkit::{generate, naive};
@@ -24,7 +24,7 @@ fn check_near(query: &str, records: &[Record], want: &[&str]) {
     // What is suggested is found.
     for near in &result.near {
         let request = crate::tests::fixture::request_of(near.filter.clone());
-        let alone = executor::search(&snapshot_of(records), &request, &patient_guard()).unwrap();
+        let alone = executor::search(&snapshot_of(records), &request, &unlimited_guard()).unwrap();
         let is_alone = run_query(query, records).conditions.len() == 1;
         assert!(alone.matched > 0 || !is_alone, "{query}: {near:?}");
     }

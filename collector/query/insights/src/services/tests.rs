@@ -2,7 +2,7 @@ mod as_sent;
 mod fleet;
 
 use super::*;
-use crate::tests::fixture::{TENANT, guard_of, patient_guard};
+use crate::tests::fixture::{TENANT, guard_of, unlimited_guard};
 use model::{Record, Signal};
 use record_store::{NewRecords, RecordStore};
 use testkit::spans::{failed, of_kind, span, span_batch_of, with};
@@ -41,7 +41,7 @@ fn everything() -> ServicesRequest {
 
 #[test]
 fn requests_exclude_internal_spans() {
-    let result = services(&dataset(), &everything(), &patient_guard()).unwrap();
+    let result = services(&dataset(), &everything(), &unlimited_guard()).unwrap();
     let shown: Vec<(&str, u64, u64, u64)> = result
         .groups
         .iter()
@@ -53,7 +53,7 @@ fn requests_exclude_internal_spans() {
 
 #[test]
 fn operations_are_told_apart_by_name_and_kind() {
-    let result = operations(&dataset(), "pay", &everything(), &patient_guard()).unwrap();
+    let result = operations(&dataset(), "pay", &everything(), &unlimited_guard()).unwrap();
     let names: Vec<(&str, &str)> = result
         .groups
         .iter()
@@ -74,7 +74,7 @@ fn operations_are_told_apart_by_name_and_kind() {
 
 #[test]
 fn the_graph_knows_databases_caches_queues_and_servers_that_send_nothing() {
-    let graph = service_graph(&dataset(), &everything(), &patient_guard()).unwrap();
+    let graph = service_graph(&dataset(), &everything(), &unlimited_guard()).unwrap();
     let edges: Vec<(&str, &str)> = graph.edges.iter().map(|edge| (&*edge.from, &*edge.to)).collect();
     let wanted = [
         ("gateway", "pay"),
@@ -107,7 +107,7 @@ fn the_graph_knows_gateways_without_calls_and_consumers_that_do_not_name_the_pro
         vec![about_orders(SpanKind::Producer, span("cron", "send", (2, 1, 0), 3, 5))],
         vec![about_orders(SpanKind::Consumer, span("mail", "process", (3, 1, 0), 4, 30))],
     ]);
-    let graph = service_graph(&snapshot, &everything(), &patient_guard()).unwrap();
+    let graph = service_graph(&snapshot, &everything(), &unlimited_guard()).unwrap();
     let edges: Vec<(&str, &str)> = graph.edges.iter().map(|edge| (&*edge.from, &*edge.to)).collect();
     assert_eq!(edges, [("cron", "kafka/orders"), ("kafka/orders", "mail"), ("nginx", "shop")]);
 }

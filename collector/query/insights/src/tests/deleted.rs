@@ -1,5 +1,5 @@
 use crate::tests::fixture::{
-    NOW, TENANT, exact, new_logs, patient_guard, record, request_of, standing_guard, store_with_parts, text,
+    NOW, TENANT, exact, new_logs, record, request_of, standing_guard, store_with_parts, text, unlimited_guard,
 };
 use crate::{CompareRequest, NoResultsRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
@@ -165,7 +165,7 @@ mod suite_proofs {
             let store = store_of(&records, sealed, |_| true);
             let before = all_results(&store.snapshot(TENANT));
             let deleted =
-                matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &patient_guard()).unwrap();
+                matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &unlimited_guard()).unwrap();
             assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
             let sequences = deleted.sequences_of(model::CollectorId(0));
             store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
@@ -176,11 +176,11 @@ mod suite_proofs {
                 assert_eq!(got, want, "{request}, with {sealed} parts");
                 assert_ne!(before, want, "{request} would not tell, with {sealed} parts");
             }
-            for record in search(&snapshot, &request_of(Filter::All), &patient_guard()).unwrap().records {
+            for record in search(&snapshot, &request_of(Filter::All), &unlimited_guard()).unwrap().records {
                 for is_of_stream in [false, true] {
                     let request = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
                     let around = |snapshot| {
-                        let result = context(snapshot, &request, &patient_guard()).unwrap();
+                        let result = context(snapshot, &request, &unlimited_guard()).unwrap();
                         exact(&(result.record, result.before, result.after))
                     };
                     assert_eq!(around(&snapshot), around(&never_came));
@@ -192,7 +192,7 @@ mod suite_proofs {
                 let position =
                     RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
                 let request = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
-                assert_eq!(context(&snapshot, &request, &patient_guard()).unwrap().record, None);
+                assert_eq!(context(&snapshot, &request, &unlimited_guard()).unwrap().record, None);
             }
         }
     }

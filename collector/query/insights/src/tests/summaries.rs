@@ -1,6 +1,6 @@
 //! Results from the summaries of parts equal those from reading the same records in memory.
 
-use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, text};
+use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, record, text, unlimited_guard};
 use crate::{FindingsRequest, findings};
 use basics::{Disk, Timestamp};
 use engine::MergeOutcome;
@@ -136,7 +136,7 @@ fn shown(result: &PatternsResult) -> String {
 
 fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::FindingsResult {
     let spans = RecordStore::new(Signal::Spans).snapshot(TENANT);
-    findings(logs, &spans, &FindingsRequest { range, limit: 3 }, &patient_guard()).unwrap()
+    findings(logs, &spans, &FindingsRequest { range, limit: 3 }, &unlimited_guard()).unwrap()
 }
 
 fn index_files(disk: &FaultyDisk) -> Vec<PathBuf> {
@@ -158,7 +158,7 @@ proptest! {
         let results = |snapshot: &Snapshot| {
             let found = findings_of(snapshot, range);
             let mut all = vec![exact(&(found.patterns, found.releases, found.cut_short))];
-            all.extend(FILTERS.map(|query| shown(&patterns_of(snapshot, query, range, width, &patient_guard()))));
+            all.extend(FILTERS.map(|query| shown(&patterns_of(snapshot, query, range, width, &unlimited_guard()))));
             all
         };
         let want = results(&in_memory);
@@ -186,7 +186,7 @@ fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
     let (store, in_memory) = hour(&FaultyDisk::new(1));
     for state in ["sealed", "merged"] {
         for query in &FILTERS[..6] {
-            let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &patient_guard());
+            let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &unlimited_guard());
             let snapshot = store.snapshot(TENANT);
             let result = run_query(&snapshot);
             assert_eq!(shown(&result), shown(&run_query(&in_memory)), "{state}: {query}");
@@ -218,7 +218,7 @@ fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
     let whole = FaultyDisk::new(1);
     let sent = Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
     let (_, in_memory) = stores(&whole, &[sent], 1);
-    let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &patient_guard());
+    let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &unlimited_guard());
     let (want, file) = (shown(&run_query(&in_memory)), index_files(&whole).remove(0));
     let mut read_instead = 0;
     for offset in (0..whole.bytes_of(&file).len() as u64).step_by(97) {
@@ -250,7 +250,7 @@ fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     store.append(vec![new_logs(1, &records, None)]);
     store.seal_all().unwrap();
     let snapshot = store.snapshot(TENANT);
-    let result = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &patient_guard());
+    let result = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &unlimited_guard());
     assert_eq!((result.work.groups_counted, result.matched, result.has_more), (0, 4_000, true));
     let guard = guard_of(1 << 30, 400_000);
     assert_eq!(patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));

@@ -219,7 +219,7 @@ fn names_of_fields_are_read_alone() {
 }
 
 #[test]
-fn filters_are_told_as_people_write_them() {
+fn filters_are_reported_as_people_write_them() {
     for query in [
         "timeout",
         "user:anna",

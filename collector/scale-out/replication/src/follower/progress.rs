@@ -45,7 +45,7 @@ pub(super) struct Progress {
     pub(super) found_at: Duration,
     /// Its folder has no log, so it is not a collector yet, or no longer.
     pub(super) is_absent: bool,
-    pub(super) newest: Option<Heard>,
+    pub(super) newest: Option<Heartbeat>,
     /// When the last request began that found no further log object. `None` while the replica is being built.
     pub(super) current_at: Option<Duration>,
     /// Why the last attempt failed.
@@ -61,7 +61,7 @@ pub(super) struct Progress {
 
 /// The newest log object that was read.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Heard {
+pub(super) struct Heartbeat {
     pub(super) written_at: Timestamp,
     pub(super) read_at: Duration,
     /// Its age when it was read.
@@ -105,30 +105,32 @@ impl Progress {
 
     /// The age of the newest log object.
     pub(super) fn silence(&self, now: Duration) -> Duration {
-        self.newest.map_or(Duration::MAX, |heard| heard.age.saturating_add(now.saturating_sub(heard.read_at)))
+        self.newest
+            .map_or(Duration::MAX, |heartbeat| heartbeat.age.saturating_add(now.saturating_sub(heartbeat.read_at)))
     }
 
     /// True when no further log object is expected soon.
     pub(super) fn has_ended(&self, now: Duration) -> bool {
-        self.newest.is_some_and(|heard| heard.is_last) || self.silence(now) >= SILENT_AFTER
+        self.newest.is_some_and(|heartbeat| heartbeat.is_last) || self.silence(now) >= SILENT_AFTER
     }
 
     /// Notes that something of log object `number` was skipped.
     pub(super) fn skip(&mut self, number: u64, reason: String) {
-        let since = self.gap.take().map_or(self.newest.map(|heard| heard.written_at), |gap| gap.since);
+        let since = self.gap.take().map_or(self.newest.map(|heartbeat| heartbeat.written_at), |gap| gap.since);
         self.gap = Some(Gap { last_number: number, since, reason });
     }
 
     pub(super) fn status(&self, name: &Arc<str>, now: Duration) -> PeerStatus {
-        let heard_at = self.newest.map(|heard| heard.written_at);
+        let heard_at = self.newest.map(|heartbeat| heartbeat.written_at);
         let is_behind = self.failure.is_some() || !self.is_current(now);
-        let (has_ended, is_complete) = (self.has_ended(now), self.newest.is_some_and(|heard| heard.is_complete));
+        let (has_ended, is_complete) =
+            (self.has_ended(now), self.newest.is_some_and(|heartbeat| heartbeat.is_complete));
         // Each lack is the time from which data is missing; `None` is before all times.
         let at_end = (is_behind || (has_ended && !is_complete)).then_some(heard_at);
         let gap = self.gap.as_ref().map(|gap| gap.since);
         let of_any_age = (self.is_partial || self.awaits_replay).then_some(None);
         let earlier = [gap, self.lacks_samples_since.map(Some), of_any_age].into_iter().flatten();
-        let is_last = self.newest.is_some_and(|heard| heard.is_last);
+        let is_last = self.newest.is_some_and(|heartbeat| heartbeat.is_last);
         let state = if is_behind {
             PeerState::Behind
         } else if has_ended && !(is_last && is_complete) {

@@ -15,7 +15,7 @@ use super::limits::{
     HEARTBEAT_LATE, LIST_INTERVAL, POLL_INTERVAL, READ_AHEAD_BYTES_MAX, READ_AHEAD_OBJECTS_MAX, RECHECK_INTERVAL,
     RETRY_INTERVAL, SIDE_FILE_READS_MAX, SLOW_POLL_INTERVAL,
 };
-use super::progress::{Heard, Progress};
+use super::progress::{Heartbeat, Progress};
 use super::replica::{LoadedState, Replica};
 use crate::format::{LogObject, SideFile, StateName, plain_bytes};
 use crate::keys::{self, Folder, Section};
@@ -207,7 +207,7 @@ impl PeerReader {
         // The other clock counts only when there is nothing better: an object that follows a recent end is new.
         let age_ns = u64::try_from(clock.now().0.saturating_sub(written_at.0)).unwrap_or(0);
         let age = if self.progress.is_current(read_at) { Duration::ZERO } else { Duration::from_nanos(age_ns) };
-        self.progress.newest = Some(Heard { written_at, read_at, age, is_complete, is_last });
+        self.progress.newest = Some(Heartbeat { written_at, read_at, age, is_complete, is_last });
         self.note();
     }
 
@@ -376,7 +376,8 @@ impl PeerReader {
 
     fn note(&mut self) {
         if let Some(place) = &self.place {
-            let since = self.progress.lacks_samples_since.or(self.progress.newest.map(|heard| heard.written_at));
+            let since =
+                self.progress.lacks_samples_since.or(self.progress.newest.map(|heartbeat| heartbeat.written_at));
             self.progress.lacks_samples_since = since.filter(|_| !place.replica.metrics.is_complete());
             self.progress.awaits_replay = place.replica.metrics.awaits_replay();
         }

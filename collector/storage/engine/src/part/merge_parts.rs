@@ -233,14 +233,14 @@ fn shapes(inputs: &[&Part], left_out: &[LeftOut], limits: ShapeLimits) -> Result
     let mut all = ShapeTable::new(limits);
     for ((number, part), left_out) in inputs.iter().enumerate().zip(left_out) {
         let mut shape_number = 0;
-        let told = part.for_each_shape(&mut |shape| {
+        let result = part.for_each_shape(&mut |shape| {
             if left_out.has_shape(shape_number) {
                 // A shape beyond the limit gets no number; its messages are stored without a shape.
                 all.number(shape);
             }
             shape_number += 1;
         });
-        told.map_err(|error| MergeFailure::input(number, &error))?;
+        result.map_err(|error| MergeFailure::input(number, &error))?;
     }
     let texts = all.sorted().texts;
     // In another order, different texts may be refused because of hash collisions. Without those texts the table is the
@@ -261,8 +261,8 @@ fn shape_numbers(inputs: &[&Part], table: &mut ShapeTable) -> Result<Vec<Vec<Opt
     let mut all = Vec::with_capacity(inputs.len());
     for (number, part) in inputs.iter().enumerate() {
         let mut numbers = Vec::new();
-        let told = part.for_each_shape(&mut |shape| numbers.push(table.number(shape)));
-        told.map_err(|error| MergeFailure::input(number, &error))?;
+        let result = part.for_each_shape(&mut |shape| numbers.push(table.number(shape)));
+        result.map_err(|error| MergeFailure::input(number, &error))?;
         all.push(numbers);
     }
     Ok(all)

@@ -414,7 +414,7 @@ impl Contents {
 
     fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
         let number = u32::try_from(group).unwrap_or(u32::MAX);
-        let Some(bytes) = self.told(self.index.section(section, number))? else { return Ok((None, 0)) };
+        let Some(bytes) = self.note_damage(self.index.section(section, number))? else { return Ok((None, 0)) };
         let length = bytes.len() as u64;
         Ok((Some(self.stored(WordSet::read(bytes))?), length))
     }
@@ -430,7 +430,7 @@ impl Contents {
     }
 
     fn read_letters(&self, section: Section, group: usize) -> Result<(Option<LetterTrigrams>, u64), PartError> {
-        match self.told(self.index.section(section, u32::try_from(group).unwrap_or(u32::MAX)))? {
+        match self.note_damage(self.index.section(section, u32::try_from(group).unwrap_or(u32::MAX)))? {
             Some(bytes) => Ok((Some(self.stored(LetterTrigrams::read(&bytes))?), LetterTrigrams::MEMORY_BYTES as u64)),
             None => Ok((None, 0)),
         }
@@ -440,17 +440,18 @@ impl Contents {
     pub(crate) fn characters(&self, group: usize) -> Result<Arc<Option<ColumnCharacters>>, PartError> {
         self.group_words[group].characters.get(&self.cache(), || {
             let bytes = self.index.section(Section::Characters, u32::try_from(group).unwrap_or(u32::MAX));
-            let Some(bytes) = self.told(bytes)? else { return Ok((None, 0)) };
+            let Some(bytes) = self.note_damage(bytes)? else { return Ok((None, 0)) };
             let characters = ColumnCharacters::decode(&bytes, self.typed.len());
             let malformed = || PartError::malformed(self.index.path(), "its character sets do not match its columns");
-            Ok((Some(self.told(characters.ok_or_else(malformed))?), bytes.len() as u64))
+            Ok((Some(self.note_damage(characters.ok_or_else(malformed))?), bytes.len() as u64))
         })
     }
 
     /// The number of the spelling of each column of a row group's bodies; empty where the index lacks them.
     pub(crate) fn spellings(&self, group: usize) -> Result<Arc<Vec<u8>>, PartError> {
         self.group_words[group].spellings.get(&self.cache(), || {
-            let bytes = self.told(self.index.section(Section::Spellings, u32::try_from(group).unwrap_or(u32::MAX)))?;
+            let bytes =
+                self.note_damage(self.index.section(Section::Spellings, u32::try_from(group).unwrap_or(u32::MAX)))?;
             let length = bytes.as_ref().map_or(0, Vec::len) as u64;
             Ok((bytes.unwrap_or_default(), length))
         })
@@ -459,7 +460,7 @@ impl Contents {
     /// The distinct shapes.
     pub(crate) fn shapes(&self) -> Result<Arc<ShapeIndex>, PartError> {
         self.shapes.get(&self.cache(), || {
-            let bytes = self.told(self.index.required(Section::Shapes, 0))?;
+            let bytes = self.note_damage(self.index.required(Section::Shapes, 0))?;
             let length = bytes.len() as u64;
             Ok((self.stored(ShapeIndex::open(bytes))?, length))
         })
@@ -482,11 +483,11 @@ impl Contents {
     /// The list of pieces; empty for a part without summaries.
     pub(crate) fn summary_pieces(&self) -> Result<Arc<Vec<StoredPiece>>, PartError> {
         self.summary_pieces.get(&self.cache(), || {
-            let Some(bytes) = self.told(self.index.section(Section::SummaryPieces, 0))? else {
+            let Some(bytes) = self.note_damage(self.index.section(Section::SummaryPieces, 0))? else {
                 return Ok((Vec::new(), 0));
             };
             let malformed = || PartError::malformed(self.index.path(), "its summaries do not match its row groups");
-            let pieces = self.told(decode_pieces(&bytes, self.groups.len()).ok_or_else(malformed))?;
+            let pieces = self.note_damage(decode_pieces(&bytes, self.groups.len()).ok_or_else(malformed))?;
             let bytes = size_of_val(pieces.as_slice()) as u64;
             Ok((pieces, bytes))
         })
@@ -495,7 +496,9 @@ impl Contents {
     /// What the variables of each shape have in common. Older parts lack this.
     pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
         self.forms.get(&self.cache(), || {
-            let Some(bytes) = self.told(self.index.section(Section::VariableForms, 0))? else { return Ok((None, 0)) };
+            let Some(bytes) = self.note_damage(self.index.section(Section::VariableForms, 0))? else {
+                return Ok((None, 0));
+            };
             let shapes = self.shapes()?;
             let mut forms = self.stored(ShapeForms::read(&bytes, shapes.count()))?;
             self.stored(shapes.for_each(&mut |number, text| forms.keep_fitting(number, text)))?;
@@ -509,13 +512,14 @@ impl Contents {
         let kept = self.rollups.get(number);
         let kept = kept.ok_or_else(|| PartError::malformed(&self.path, format!("it has no typed column {number}")))?;
         kept.get(&self.cache(), || {
-            let bytes = self.told(self.index.section(Section::Rollup, u32::try_from(number).unwrap_or(u32::MAX)))?;
+            let bytes =
+                self.note_damage(self.index.section(Section::Rollup, u32::try_from(number).unwrap_or(u32::MAX)))?;
             let Some(bytes) = bytes else { return Ok((None, 0)) };
             let typed = typed.and_then(|typed| self.typed.get(typed));
             let rollup = Rollup::decode(&bytes, layout, typed, &self.streams, &self.groups);
             let malformed =
                 || PartError::malformed(self.index.path(), "its counts of records do not match its row groups");
-            let rollup = self.told(rollup.ok_or_else(malformed))?;
+            let rollup = self.note_damage(rollup.ok_or_else(malformed))?;
             let bytes = rollup.memory_bytes();
             Ok((Some(rollup), bytes))
         })
@@ -548,9 +552,11 @@ impl Contents {
     /// The keys without a column; `None` when they were too many to be listed.
     pub(crate) fn other_keys(&self) -> Result<Arc<Option<OtherKeys>>, PartError> {
         self.other_keys.get(&self.cache(), || {
-            let Some(bytes) = self.told(self.index.section(Section::OtherKeys, 0))? else { return Ok((None, 0)) };
+            let Some(bytes) = self.note_damage(self.index.section(Section::OtherKeys, 0))? else {
+                return Ok((None, 0));
+            };
             let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
-            let keys = self.told(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
+            let keys = self.note_damage(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
             let bytes = keys.memory_bytes();
             Ok((Some(keys), bytes))
         })
@@ -566,11 +572,11 @@ impl Contents {
 
     /// Adds the file's path to a decoding error.
     pub(crate) fn stored<T>(&self, read: Result<T, text_index::StoredError>) -> Result<T, PartError> {
-        self.told(read.map_err(|error| PartError::malformed(self.index.path(), error.to_string())))
+        self.note_damage(read.map_err(|error| PartError::malformed(self.index.path(), error.to_string())))
     }
 
     /// Records damage to the index, for maintenance.
-    pub(crate) fn told<T>(&self, read: Result<T, PartError>) -> Result<T, PartError> {
+    pub(crate) fn note_damage<T>(&self, read: Result<T, PartError>) -> Result<T, PartError> {
         if let Err(error) = &read
             && error.class() == ErrorClass::Corrupt
         {

@@ -78,7 +78,7 @@ pub(crate) fn rebuild(
     let mut makeshift =
         RecoveredIndex { groups, streams: StreamNumbers::default(), shapes: ShapeTable::new(settings.shapes) };
     let facts = makeshift.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
-    let mut found = look(&open(facts), layout, settings).map_err(RebuildFailure::Records)?;
+    let mut found = recover_index(&open(facts), layout, settings).map_err(RebuildFailure::Records)?;
     disk.remove_file(&index_path).map_err(PartError::disk("remove", &index_path)).map_err(RebuildFailure::Output)?;
     let facts = found.write(&**disk, &index_path, settings).map_err(RebuildFailure::Output)?;
     drop(found);
@@ -116,7 +116,7 @@ impl RecoveredIndex {
 }
 
 /// Reads all records, checked.
-fn look(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<RecoveredIndex, PartError> {
+fn recover_index(part: &Part, layout: &Layout, settings: &PartSettings) -> Result<RecoveredIndex, PartError> {
     part.verify()?;
     let mut found = RecoveredIndex {
         groups: Vec::new(),

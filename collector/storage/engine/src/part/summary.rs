@@ -205,7 +205,7 @@ impl PieceSummary {
             None => contents.stored(contents.shapes()?.for_some(numbers, &mut each))?,
         }
         let missing = || PartError::malformed(contents.index.path(), "a summary names a shape that it does not have");
-        contents.told((found == numbers.len()).then_some(()).ok_or_else(missing))
+        contents.note_damage((found == numbers.len()).then_some(()).ok_or_else(missing))
     }
 
     /// Finds the record that the summarizer saw at this index: its row group, counted from the first of the piece, and
@@ -228,10 +228,12 @@ impl PieceSummary {
     /// Reads, verifies and unpacks a table. Damage is recorded for maintenance.
     pub fn read_table(&self, table: usize) -> Result<Vec<u8>, PartError> {
         let index = &self.contents.index;
-        let bytes = self.contents.told(index.required(Section::SummaryTable, section_number(self.number, table)))?;
+        let bytes =
+            self.contents.note_damage(index.required(Section::SummaryTable, section_number(self.number, table)))?;
         let is_as_listed = self.table_bytes(table) == Some(u64::from(number(&bytes, 0)));
         let plain = is_as_listed.then(|| unpacked(&bytes)).flatten();
-        self.contents.told(plain.ok_or_else(|| PartError::malformed(index.path(), "a summary cannot be decompressed")))
+        self.contents
+            .note_damage(plain.ok_or_else(|| PartError::malformed(index.path(), "a summary cannot be decompressed")))
     }
 
     fn facts(&self) -> &[GroupFacts] {

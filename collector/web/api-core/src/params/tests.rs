@@ -70,7 +70,7 @@ fn range_refused(since: Option<&str>, start: Option<&str>) -> String {
 }
 
 #[test]
-fn a_time_that_is_none_is_told_as_it_was_typed_with_what_is_allowed() {
+fn a_time_that_is_none_is_reported_as_it_was_typed_with_what_is_allowed() {
     let allowed =
         "is not a duration; allowed: numbers, each with a unit of ns us ms s m h d w y, such as 15m, 1h30m or 7d";
     for since in ["15", "", "15x", "-15", "1h30", "2026-11-24", "m"] {

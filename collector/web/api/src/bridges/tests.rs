@@ -36,7 +36,7 @@ fn a_path_is_about_bridges_only_as_a_whole_word() {
 }
 
 #[test]
-fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
+fn a_refusal_of_a_bridge_is_reported_in_the_form_of_this_api() {
     let told = |status: u16, body: &str| {
         let told = BridgeReply { status: StatusCode::from_u16(status).unwrap(), body: body.to_owned().into() };
         judge(Kind::Cache, "shop", told, true)

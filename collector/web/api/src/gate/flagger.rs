@@ -1,6 +1,6 @@
 //! `POST /api/v1/gate/flagger`: the gate as a webhook of Flagger, which reads only the status.
 
-use super::{GateParams, answer, judged, summary, told};
+use super::{GateParams, answer, judged, labels_of, summary};
 use api_core::access::Access;
 use api_core::limits::BODY_BYTES_MAX;
 use api_core::query::{QUERY_ERRORS, QueryContext};
@@ -63,7 +63,7 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
 /// The response if it has the wanted verdict, and else [`ErrorClass::NotFound`].
 fn found(ctx: &QueryContext<'_>, (params, wanted): (GateParams, &str)) -> Result<BufferedResponse, ApiError> {
     let judged = judged(ctx, &params)?;
-    if told(judged.1.verdict).0 == wanted {
+    if labels_of(judged.1.verdict).0 == wanted {
         return answer(ctx, &judged);
     }
     let first = judged.1.changes.first().map(|change| format!(": {}", change.text)).unwrap_or_default();

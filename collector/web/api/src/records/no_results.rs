@@ -14,7 +14,7 @@ use service::ApiError;
 use service::json::Time;
 
 /// Diagnoses a search that found nothing.
-pub(crate) fn look(
+pub(crate) fn diagnose(
     snapshot: &Snapshot,
     filter: &Filter,
     range: TimeRange,
@@ -27,11 +27,14 @@ pub(crate) fn look(
         named_fields::of_filter(&unmet.filter, &mut fields);
     }
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
-    Ok(Nothing { advice: advice::of_empty_search(ctx, filter, range)?, ..told(&response, unknown, snapshot.signal()) })
+    Ok(Nothing {
+        advice: advice::of_empty_search(ctx, filter, range)?,
+        ..to_response(&response, unknown, snapshot.signal())
+    })
 }
 
 /// Diagnoses a piped query with no rows or an empty column; `None` when there is nothing to report.
-pub(crate) fn look_behind_pipes(
+pub(crate) fn diagnose_pipes(
     snapshot: &Snapshot,
     request: &PipelineRequest,
     response: &PipelineResult,
@@ -44,10 +47,10 @@ pub(crate) fn look_behind_pipes(
     let PipelineRequest { filter, range, .. } = request;
     // Records that pipes filtered out before counting still matched the query.
     if response.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
-        return look(snapshot, filter, *range, ctx).map(Some);
+        return diagnose(snapshot, filter, *range, ctx).map(Some);
     }
     let unknown = unknown_fields(snapshot, named_fields::of_pipes(&request.pipes), *range, guard)?;
-    Ok((!unknown.is_empty()).then(|| told(&NoResultsReport::default(), unknown, snapshot.signal())))
+    Ok((!unknown.is_empty()).then(|| to_response(&NoResultsReport::default(), unknown, snapshot.signal())))
 }
 
 /// True where there are no rows, or a column in which nothing was found or counted.
@@ -90,7 +93,7 @@ fn unknown_fields(
     Ok(unknown.collect())
 }
 
-fn told(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
+fn to_response(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
     let text = |filter: &Filter| search_lang::render(filter, signal);
     let counted = |counted: &CountedFilter| CountedQuery {
         is_more: counted.is_more,

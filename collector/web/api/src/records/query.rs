@@ -104,7 +104,7 @@ fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Res
     let snapshot = ctx.snapshot();
     let result = executor::pipeline(&snapshot, &request, guard)?;
     let nothing = match wants_reason {
-        true => no_results::look_behind_pipes(&snapshot, &request, &result, ctx)?,
+        true => no_results::diagnose_pipes(&snapshot, &request, &result, ctx)?,
         false => None,
     };
     drop(snapshot);

@@ -155,7 +155,7 @@ pub(crate) fn search(
     let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
     let is_nothing = result.records.is_empty() && result.next.is_none() && result.cut_short.is_none();
     let nothing = match wants_reason && is_nothing {
-        true => Some(no_results::look(&snapshot, &request.filter, request.range, ctx)?),
+        true => Some(no_results::diagnose(&snapshot, &request.filter, request.range, ctx)?),
         false => None,
     };
     drop(snapshot);

@@ -11,7 +11,7 @@ fn check(endpoints: Endpoints, host: Option<&str>, want: &str) {
 }
 
 #[test]
-fn senders_are_told_the_ports_that_are_open() {
+fn senders_are_reported_the_ports_that_are_open() {
     check(endpoints("127.0.0.1", false), Some("localhost:17070"), "http://127.0.0.1:14318");
     check(endpoints("127.0.0.1", true), None, "https://127.0.0.1:14318");
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::fixture::{NOW, guard_of, patient_guard, record_with, sealed_snapshot_of, snapshot_of, text};
+use crate::tests::fixture::{NOW, guard_of, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
 use crate::{Cell, pipeline, pipeline_with_late};
 use basics::Timestamp;
 use model::{Record, Value};
@@ -37,12 +37,12 @@ fn each_window_has_the_result_of_its_own_query() {
         ] {
             let input = SlidingRequest { first: request(query, window(0)), step: Duration::from_secs(10), count: 17 };
             let mut found = Vec::new();
-            let cut_short = sliding(&snapshot, &input, &patient_guard(), &mut |rows| {
+            let cut_short = sliding(&snapshot, &input, &unlimited_guard(), &mut |rows| {
                 found.push(format!("{rows:?}"));
                 true
             });
             let alone =
-                |number: u64| pipeline(&snapshot, &request(query, window(number * 10)), &patient_guard()).unwrap();
+                |number: u64| pipeline(&snapshot, &request(query, window(number * 10)), &unlimited_guard()).unwrap();
             let expected: Vec<String> = (0..17).map(|number| format!("{:?}", alone(number).rows)).collect();
             assert_eq!((cut_short.unwrap(), found), (None, expected), "{query}");
         }
@@ -67,7 +67,7 @@ fn records_before_the_range_count_if_they_arrived_after_a_sequence() {
                 &snapshot,
                 &request("| stats count()", range),
                 late_after.as_ref(),
-                &patient_guard(),
+                &unlimited_guard(),
             );
             let PipelineRows::Table { mut rows, .. } = result.unwrap().rows else { panic!("a table is expected") };
             rows.remove(0).remove(0)

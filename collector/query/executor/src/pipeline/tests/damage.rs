@@ -1,7 +1,7 @@
 //! A part whose bytes have changed never makes a figure: what is missing is told.
 
 use super::{PipelineRows, records, request, shown};
-use crate::tests::fixture::{NOW, TENANT, patient_guard, record_with, text};
+use crate::tests::fixture::{NOW, TENANT, record_with, text, unlimited_guard};
 use crate::{CutShort, pipeline};
 use model::{Record, Value};
 use record_store::{NewRecords, PartSettings, RecordStore};
@@ -11,7 +11,7 @@ use testkit::decoded_records::log_batch_of;
 use testkit::faulty_disk::FaultyDisk;
 
 #[test]
-fn a_changed_byte_is_told_and_nothing_is_made_of_it() {
+fn a_changed_byte_is_reported_and_nothing_is_made_of_it() {
     let made: Vec<Record> = (0..40)
         .map(|number| {
             let mut record = record_with(&[("user", text(&format!("user {}", number % 3))), ("took", Value::Int(7))]);
@@ -49,7 +49,7 @@ fn a_changed_byte_is_told_and_nothing_is_made_of_it() {
                 continue;
             };
             let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-            let result = pipeline(&store.snapshot(TENANT), &request(filter, pipes), &patient_guard()).unwrap();
+            let result = pipeline(&store.snapshot(TENANT), &request(filter, pipes), &unlimited_guard()).unwrap();
             let is_damaged = result.cut_short == Some(CutShort::Damaged);
             damaged += u32::from(is_damaged);
             match &result.rows {

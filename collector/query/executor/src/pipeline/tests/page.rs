@@ -6,7 +6,7 @@
 
 use super::{PipelineRows, request, run, shown};
 use crate::pipeline::Cell;
-use crate::tests::fixture::{NOW, patient_guard, record, sealed_snapshot_of, snapshot_of};
+use crate::tests::fixture::{NOW, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
 use basics::Timestamp;
 use model::{Record, Stream, Value};
 use std::sync::Arc;
@@ -90,6 +90,6 @@ fn every_invalid_pipeline_of_the_page_is_refused() {
     assert!(lines.len() > 5);
     for line in lines {
         let Ok((filter, pipes)) = search_lang::parse_pipeline(line, NOW) else { continue };
-        assert!(crate::pipeline(&snapshot_of(&[]), &request(filter, pipes), &patient_guard()).is_err(), "{line}");
+        assert!(crate::pipeline(&snapshot_of(&[]), &request(filter, pipes), &unlimited_guard()).is_err(), "{line}");
     }
 }

@@ -1,6 +1,6 @@
 //! Queries against a damaged store, and when a result that lacks something is still right.
 
-use crate::tests::fixture::{NOW, TENANT, exact, patient_guard, request_of};
+use crate::tests::fixture::{NOW, TENANT, exact, request_of, unlimited_guard};
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use basics::Timestamp;
 use model::{Record, TimeRange};
@@ -98,7 +98,7 @@ impl Probe {
     fn records(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
         let filter = search_lang::parse(self.text, NOW).unwrap_or_else(|error| panic!("{}: {error}", self.text));
         let request = SearchRequest { limit: 10_000, ..request_of(filter) };
-        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        let result = search(snapshot, &request, &unlimited_guard()).unwrap();
         (result.cut_short, Things::Records(result.records))
     }
 
@@ -106,7 +106,7 @@ impl Probe {
         let parsed = search_lang::parse_pipeline(self.text, NOW);
         let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{}: {error}", self.text));
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10_000, now: NOW };
-        let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+        let result = pipeline(snapshot, &request, &unlimited_guard()).unwrap();
         let PipelineRows::Table { columns, rows } = &result.rows else { panic!("{}: records", self.text) };
         // The first column is the group, or what `patterns` calls a pattern.
         let figure = |cell: &crate::Cell| match cell {
@@ -122,7 +122,7 @@ impl Probe {
         let filter = search_lang::parse(self.text, NOW).unwrap();
         let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 2_000_000) };
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(100_000)) };
-        let result = histogram(snapshot, &request, &patient_guard()).unwrap();
+        let result = histogram(snapshot, &request, &unlimited_guard()).unwrap();
         let count = |count: u64| count.to_string().parse().unwrap();
         let rows = result.buckets.iter().map(|bucket| {
             let levels = bucket.levels().map(|(_, found)| count(found));

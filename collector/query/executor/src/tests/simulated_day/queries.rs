@@ -2,7 +2,7 @@
 
 use super::tenants::{Page, Tenant};
 use super::{KEEP, STEP};
-use crate::tests::fixture::{NOW, patient_guard};
+use crate::tests::fixture::{NOW, unlimited_guard};
 use crate::{
     Cell, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, SearchResult, histogram, pipeline, search,
 };
@@ -37,7 +37,7 @@ impl Held {
             before: None,
             after_sequence: None,
         };
-        let result = search(&self.snapshot, &request, &patient_guard()).unwrap();
+        let result = search(&self.snapshot, &request, &unlimited_guard()).unwrap();
         let last = tenant.records[..self.sent].last().map_or(0, |sent| sent.record.position.sequence);
         let want =
             tenant.matching(|record| record.position.sequence <= last && request.range.contains(record.position.time));
@@ -82,7 +82,7 @@ impl<'a> QueryRun<'a> {
             before: request.before,
             after_sequence: None,
         };
-        search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap()
+        search(&self.store.snapshot(self.tenant.id), &request, &unlimited_guard()).unwrap()
     }
 
     /// The next page of a result that was begun a while ago, or the first of another one.
@@ -117,7 +117,7 @@ impl<'a> QueryRun<'a> {
             before: None,
             after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
         };
-        let result = search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap();
+        let result = search(&self.store.snapshot(self.tenant.id), &request, &unlimited_guard()).unwrap();
         let want = self.tenant.matching(|record| record.position.sequence > after);
         check(&result, &want, self.tenant);
         self.tenant.followed_records += result.records.len();
@@ -133,7 +133,7 @@ impl<'a> QueryRun<'a> {
         let range = TimeRange { end: self.now.saturating_add(bucket), ..range };
         let request =
             HistogramRequest { filter: self.tenant.filter.clone(), range, bucket: model::TimeStep::utc(bucket) };
-        let result = histogram(&snapshot, &request, &patient_guard()).unwrap();
+        let result = histogram(&snapshot, &request, &unlimited_guard()).unwrap();
         assert_eq!((result.matched, result.cut_short), (want.len() as u64, None), "{}", self.tenant.query);
         for found in &result.buckets {
             let is_in = |record: &&&Record| {
@@ -145,7 +145,7 @@ impl<'a> QueryRun<'a> {
         let (_, pipes) = search_lang::parse_pipeline("| stats count() as n by user", NOW).unwrap();
         let filter = self.tenant.filter.clone();
         let request = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: self.now };
-        let result = pipeline(&snapshot, &request, &patient_guard()).unwrap();
+        let result = pipeline(&snapshot, &request, &unlimited_guard()).unwrap();
         let PipelineRows::Table { rows, .. } = &result.rows else { panic!("a table is expected") };
         let mut found: Vec<(String, String)> = rows.iter().map(|row| (shown(&row[0]), shown(&row[1]))).collect();
         found.sort();

@@ -20,8 +20,8 @@ fn read(spans: &[Record]) -> (TraceResult, TraceSummary) {
     let [recent, sealed] = [false, true].map(|is_sealed| {
         let snapshot = stored(&requests, is_sealed);
         let listed =
-            traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
-        let whole = trace(&snapshot, listed.trace_id, 100, &patient_guard()).unwrap();
+            traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
+        let whole = trace(&snapshot, listed.trace_id, 100, &unlimited_guard()).unwrap();
         let of_whole = TraceSummary::of(listed.trace_id, &whole.records).unwrap();
         assert_eq!(TraceSummary { matched: of_whole.spans, ..of_whole }, listed);
         assert_eq!(whole.clock_skews, listed.clock_skews);
@@ -64,7 +64,7 @@ fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
     assert_eq!(read(&[root.clone(), nameless.clone(), nameless]).1.spans, 3);
     // Copies do not make a trace too long.
     let twice = snapshot_of(&[vec![root.clone(), child.clone()], vec![root, child]]);
-    let whole = trace(&twice, listed.trace_id, 2, &patient_guard()).unwrap();
+    let whole = trace(&twice, listed.trace_id, 2, &unlimited_guard()).unwrap();
     assert_eq!((whole.records.len(), whole.has_more), (2, false));
 }
 
@@ -172,14 +172,14 @@ fn a_span_is_in_each_range_that_it_overlaps() {
     for is_sealed in [false, true] {
         let snapshot = stored(&requests, is_sealed);
         let found = |query, order, range| {
-            traces(&snapshot, &TracesRequest { range, ..request(query, order, 10) }, &patient_guard()).unwrap()
+            traces(&snapshot, &TracesRequest { range, ..request(query, order, 10) }, &unlimited_guard()).unwrap()
         };
         assert_eq!(ids(&found("", TracesOrder::Newest, range)), [1, 2]);
         assert_eq!(ids(&found("status:error", TracesOrder::Slowest, range)), [2, 1]);
         assert_eq!(ids(&found("time>=1970-01-01T12:00:00Z", TracesOrder::Newest, range)), [1]);
         assert_eq!(ids(&found("", TracesOrder::Newest, TimeRange { end: range.start, ..range })), [0; 0]);
         let input = crate::SearchRequest { filter: Filter::All, range, limit: 10, before: None, after_sequence: None };
-        let spans = crate::search(&snapshot, &input, &patient_guard()).unwrap();
+        let spans = crate::search(&snapshot, &input, &unlimited_guard()).unwrap();
         // Only the two row groups with these jobs are opened, of 17.
         assert_eq!((spans.records.len(), spans.scanned, spans.work.groups_opened), (2, 2, 2 * u64::from(is_sealed)));
     }
@@ -199,8 +199,8 @@ proptest::proptest! {
             record
         };
         let snapshot = snapshot_of(&[sent.into_iter().map(one).collect()]);
-        let listed = traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
-        let whole = trace(&snapshot, listed.trace_id, 100, &patient_guard()).unwrap();
+        let listed = traces(&snapshot, &request("", TracesOrder::Newest, 1), &unlimited_guard()).unwrap().traces.remove(0);
+        let whole = trace(&snapshot, listed.trace_id, 100, &unlimited_guard()).unwrap();
         let ids: std::collections::HashSet<_> = whole.records.iter().map(|record| record.span_id).collect();
         let of_whole = TraceSummary::of(listed.trace_id, &whole.records).unwrap();
         proptest::prop_assert_eq!((ids.len(), ids.len() as u64), (whole.records.len(), listed.spans));

@@ -76,7 +76,8 @@ fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
 
 fn faults_in(spans: &Snapshot, start: Timestamp, end: Timestamp) -> Vec<Fault> {
     let request = FindingsRequest { range: TimeRange { start, end }, limit: 10 };
-    let result = findings(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans, &request, &patient_guard()).unwrap();
+    let result =
+        findings(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans, &request, &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result.faults
 }
@@ -125,7 +126,7 @@ fn a_small_tenant_that_gets_slow_is_found_at_the_request_that_names_it() {
         let filter = search_lang::parse(&fault.query, Present { signal: Signal::Spans, ..NOW.into() }).unwrap();
         let range = TimeRange { start: fault.since, end: NOW };
         let request = SearchRequest { filter, range, limit: 1_000, before: None, after_sequence: None };
-        assert_eq!(search(&spans, &request, &patient_guard()).unwrap().records.len() as u64, fault.during.slow);
+        assert_eq!(search(&spans, &request, &unlimited_guard()).unwrap().records.len() as u64, fault.during.slow);
     }
 }
 

@@ -43,7 +43,7 @@ fn check(spans: &[Record], result: impl Fn(&Snapshot) -> Vec<String>, wanted: &[
 
 /// Edges as `from > to requests/errors`, then dependencies as `from : to calls`.
 fn calls(snapshot: &Snapshot) -> Vec<String> {
-    let graph = service_graph(snapshot, &everything(), &patient_guard()).unwrap();
+    let graph = service_graph(snapshot, &everything(), &unlimited_guard()).unwrap();
     let edge = |edge: &Edge| format!("{} > {} {}/{}", edge.from, edge.to, edge.figures.requests, edge.figures.errors);
     let dependencies = graph.dependencies.iter().map(|pair| format!("{} : {} {}", pair.from, pair.to, pair.calls));
     graph.edges.iter().map(edge).chain(dependencies).collect()
@@ -116,7 +116,7 @@ fn other_links_are_no_calls() {
 
 /// Requests, errors and the decade of the median of each service, then of the operations of `pay`, then its buckets.
 fn figures(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
-    let (request, guard) = (ServicesRequest { filter: Filter::All, range }, patient_guard());
+    let (request, guard) = (ServicesRequest { filter: Filter::All, range }, unlimited_guard());
     let groups = [services(snapshot, &request, &guard), operations(snapshot, "pay", &request, &guard)];
     let groups = groups.into_iter().flat_map(|result| result.unwrap().groups).map(|group| {
         let Figures { requests, errors, p50_nanos, .. } = group.figures;
@@ -192,7 +192,7 @@ fn a_request_is_slow_by_what_is_usual_for_its_own_operation() {
     };
     let spans: Vec<Record> = (0..240).map(request).collect();
     let shape = crate::SeriesShape { width: Duration::from_secs(60), service: Some("shop") };
-    let result = service_series(&snapshot_of(&[spans]), &everything(), shape, &patient_guard()).unwrap();
+    let result = service_series(&snapshot_of(&[spans]), &everything(), shape, &unlimited_guard()).unwrap();
     let slow = |buckets: &[crate::ServiceBucket]| buckets.iter().map(|bucket| bucket.slow).collect::<Vec<_>>();
     assert_eq!(slow(&result.services["shop"]), [0, 0, 5]);
     assert_eq!((slow(&result.operations["cart"]), slow(&result.operations["report"])), (vec![0, 0, 5], vec![0, 0]));

@@ -1,7 +1,7 @@
 //! A fleet with every mix of SDKs and proxies. Its results are those that its generator counted, however its spans are
 //! spread over memory, parts and pieces.
 
-use crate::tests::fixture::{NOW, TENANT, guard_of, patient_guard, text};
+use crate::tests::fixture::{NOW, TENANT, guard_of, text, unlimited_guard};
 use crate::{
     FindingsRequest, SeriesShape, ServicesRequest, findings, operations, service_graph, service_series, services,
 };
@@ -216,7 +216,7 @@ fn counts_of(snapshot: &Snapshot, range: TimeRange, memory_bytes: u64) -> Counts
 
 /// Every figure of services, their operations and their series, as text.
 fn figures_of(snapshot: &Snapshot, range: TimeRange) -> String {
-    let (request, guard) = (all_of(range), patient_guard());
+    let (request, guard) = (all_of(range), unlimited_guard());
     let groups = services(snapshot, &request, &guard).unwrap().groups;
     let groups: Vec<_> = groups.iter().map(|group| (&group.service, group.figures, group.spans, group.last)).collect();
     let of = |service| operations(snapshot, service, &request, &guard).unwrap().groups;
@@ -255,7 +255,7 @@ fn no_stored_span_is_read_for_a_range_that_holds_whole_parts() {
     let fleet = Fleet::of(1, 300);
     let store = in_parts(&FaultyDisk::new(1), &fleet.spans, 700, 20);
     store.seal_all().unwrap();
-    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), patient_guard());
+    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), unlimited_guard());
     let graph = service_graph(&snapshot, &request, &guard).unwrap();
     assert_eq!(graph.scanned, fleet.spans.len() as u64);
     let works = [
@@ -270,7 +270,7 @@ fn no_stored_span_is_read_for_a_range_that_holds_whole_parts() {
 #[test]
 fn a_sidecar_is_a_layer_of_its_service() {
     let fleet = Fleet::of(2, 300);
-    let graph = service_graph(&in_memory(&fleet.spans), &all_of(TimeRange::ALL), &patient_guard()).unwrap();
+    let graph = service_graph(&in_memory(&fleet.spans), &all_of(TimeRange::ALL), &unlimited_guard()).unwrap();
     let proxy = |name: &str| graph.nodes.iter().find(|node| *node.name == *name).unwrap().proxy.as_ref();
     let only_sources = ["cart.shop", "stock", "gateway", "pay"].map(|name| proxy(name).map(|of| of.is_only_source));
     assert_eq!(only_sources, [Some(false), Some(true), Some(false), None]);
@@ -319,7 +319,7 @@ fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
         damaged.flip(&index, offset as u64, 3);
         let snapshot = open(&damaged).snapshot(TENANT);
         // Damage to what the spans themselves need is reported instead.
-        if service_graph(&snapshot, &all_of(TimeRange::ALL), &patient_guard()).unwrap().cut_short.is_none() {
+        if service_graph(&snapshot, &all_of(TimeRange::ALL), &unlimited_guard()).unwrap().cut_short.is_none() {
             assert_eq!(counts_of(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
             whole += 1;
         }
@@ -336,7 +336,7 @@ fn names_with_ids_do_not_keep_a_part_from_being_summarized() {
         RecordStore::open_with(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans"), settings).unwrap();
     store.append(new_spans(1, &spans));
     store.seal_all().unwrap();
-    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), patient_guard());
+    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), unlimited_guard());
     let all = services(&snapshot, &request, &guard).unwrap();
     assert_eq!((all.groups[0].figures.requests, all.work.groups_opened), (600, 0));
     assert_eq!(operations(&snapshot, "shop", &request, &guard).unwrap().groups.len(), 600);
@@ -387,8 +387,9 @@ mod suite_proofs {
         let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
         // Two hours before this end hold the data in cells of a minute.
         let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
-        let run_query =
-            |spans: &Snapshot| findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &patient_guard()).unwrap();
+        let run_query = |spans: &Snapshot| {
+            findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &unlimited_guard()).unwrap()
+        };
         let read = run_query(&in_memory(&fleet.spans));
         let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
         assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));

@@ -4,7 +4,7 @@ const WRITTEN: Timestamp = Timestamp(1_000);
 
 /// Read at second 0, and at the end of its log at `current_at`.
 fn followed(is_complete: bool, is_last: bool, current_at: u64) -> Progress {
-    let newest = Heard { written_at: WRITTEN, read_at: Duration::ZERO, age: Duration::ZERO, is_complete, is_last };
+    let newest = Heartbeat { written_at: WRITTEN, read_at: Duration::ZERO, age: Duration::ZERO, is_complete, is_last };
     Progress { newest: Some(newest), current_at: Some(Duration::from_secs(current_at)), ..Progress::default() }
 }
 
@@ -41,7 +41,7 @@ fn even_a_stopped_collector_is_missing_while_the_bucket_does_not_answer() {
 fn a_gap_is_dated_by_the_object_before_its_first() {
     let mut progress = followed(true, false, 0);
     progress.skip(7, "damaged".to_owned());
-    progress.newest = progress.newest.map(|heard| Heard { written_at: Timestamp(2_000), ..heard });
+    progress.newest = progress.newest.map(|heartbeat| Heartbeat { written_at: Timestamp(2_000), ..heartbeat });
     progress.skip(9, "damaged".to_owned());
     check(&progress, 0, PeerState::Incomplete, Some(Some(WRITTEN)));
     check(&Progress { is_partial: true, ..progress }, 0, PeerState::Incomplete, Some(None));
@@ -50,9 +50,10 @@ fn a_gap_is_dated_by_the_object_before_its_first() {
 #[test]
 fn a_collector_that_replays_its_samples_is_missing_for_all_times() {
     let (name, now) = (Arc::from("b"), Duration::from_secs(100));
-    let heard =
-        Heard { written_at: Timestamp(7), read_at: now, age: Duration::ZERO, is_complete: true, is_last: false };
-    let progress = Progress { newest: Some(heard), current_at: Some(now), awaits_replay: true, ..Progress::default() };
+    let heartbeat =
+        Heartbeat { written_at: Timestamp(7), read_at: now, age: Duration::ZERO, is_complete: true, is_last: false };
+    let progress =
+        Progress { newest: Some(heartbeat), current_at: Some(now), awaits_replay: true, ..Progress::default() };
     let status = progress.status(&name, now);
     assert_eq!(status.state, PeerState::Incomplete);
     assert_eq!(status.missing, Some(Missing { collector: Some(name), since: None }));

@@ -53,7 +53,7 @@ fn each_damaged_part_is_named_with_its_file() {
 }
 
 #[test]
-fn a_part_in_quarantine_and_a_directory_of_none_are_told() {
+fn a_part_in_quarantine_and_a_directory_of_none_are_reported() {
     let disk = Arc::new(FaultyDisk::new(1));
     store_of_three(&disk);
     let store = open(&disk).unwrap();

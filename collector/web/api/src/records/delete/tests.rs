@@ -29,7 +29,7 @@ async fn json_and_form_say_the_same() {
 }
 
 #[tokio::test]
-async fn what_is_no_delete_is_told() {
+async fn what_is_no_delete_is_reported() {
     let bad = parsed("text/plain", "{}").await.unwrap_err();
     assert!(message(&bad).contains("application/json"), "{bad:?}");
     let bad = parsed("application/json", r#"{"query":"x"}"#).await.unwrap_err();

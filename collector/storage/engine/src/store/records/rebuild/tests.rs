@@ -88,7 +88,7 @@ fn damaged_records_are_never_made_to_look_whole() {
 }
 
 #[test]
-fn a_damaged_list_of_words_is_told_and_its_part_left_out_of_merges_until_it_is_made_anew() {
+fn a_damaged_list_of_words_is_reported_and_its_part_left_out_of_merges_until_it_is_made_anew() {
     let disk = Arc::new(FaultyDisk::new(1));
     let requests = store_of_three(&disk);
     let path = file(1, "index");
