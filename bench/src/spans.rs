@@ -87,7 +87,7 @@ impl SpanDay {
 /// One trace of `spans` spans within a day that begins at `start`: its id, and the requests that carry it.
 pub(crate) fn large_trace(spans: usize, start: Timestamp) -> (String, Vec<Vec<u8>>) {
     let trace = Traces::new(SEED + 1, 1, start, BEGINNINGS).trace_of(0, spans);
-    (trace.id.iter().map(|byte| format!("{byte:02x}")).collect(), written::requests(&[trace]))
+    (hex::encode(trace.id), written::requests(&[trace]))
 }
 
 impl Day for SpanDay {

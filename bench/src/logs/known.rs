@@ -218,7 +218,7 @@ pub(crate) fn needles(fleet: &Fleet, count: usize) -> Vec<Needle> {
 fn trace_needle(records: &[FleetRecord]) -> Option<Needle> {
     let trace_id = records.iter().rev().find_map(|record| record.trace_id)?;
     let with = records.iter().filter(|record| record.trace_id == Some(trace_id));
-    let digits: String = trace_id.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(trace_id);
     Some(Needle::new(format!("trace_id:{digits}"), with))
 }
 

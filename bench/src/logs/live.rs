@@ -141,7 +141,7 @@ fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io
     for number in 0..probes.requests() {
         let request = probes.request(number);
         let Some(trace_id) = request.records.iter().rev().find_map(|record| record.trace_id) else { continue };
-        let digits: String = trace_id.iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = hex::encode(trace_id);
         let query = format!("trace_id:{digits}");
         sender.send(&Bytes::from(request.body))?;
         let acknowledged = Instant::now();

@@ -43,10 +43,6 @@ impl Workload<'_> {
     }
 }
 
-fn hex(id: &[u8]) -> String {
-    id.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn target(path: &str, range: TimeRange, query: &str) -> String {
     let text = |time: Timestamp| percent_encoded(&time.to_string());
     format!("{path}?start={}&end={}&limit={ROWS}&q={}", text(range.start), text(range.end), percent_encoded(query))
@@ -58,10 +54,10 @@ fn traces_by_id(workload: &Workload<'_>, client: &mut QueryClient) -> io::Result
     let step = workload.traces.count() / workload.cases as u64;
     for number in (0..workload.cases as u64).map(|query| query * step + step / 2) {
         let trace = workload.traces.trace(number);
-        let id = hex(&trace.id);
+        let id = hex::encode(trace.id);
         let (delay, page) = client.ask(&id, &format!("/api/v1/traces/{id}"))?;
         let mut found: Vec<&str> = list(&page["spans"]).iter().filter_map(|span| span["span_id"].as_str()).collect();
-        let mut known: Vec<String> = trace.spans.iter().map(|span: &Span| hex(&span.id.to_be_bytes())).collect();
+        let mut known: Vec<String> = trace.spans.iter().map(|span: &Span| hex::encode(span.id.to_be_bytes())).collect();
         found.sort_unstable();
         known.sort_unstable();
         same(&id, &found, &known.iter().map(String::as_str).collect())?;
@@ -93,7 +89,7 @@ fn failed_traces(workload: &Workload<'_>, client: &mut QueryClient) -> io::Resul
         let range = TimeRange { end: workload.minute(MINUTES - case), ..workload.range };
         let (delay, page) = client.ask(&query, &target("/api/v1/traces/search", range, &query))?;
         let found: Vec<&str> = list(&page["traces"]).iter().filter_map(|trace| trace["trace_id"].as_str()).collect();
-        let known: Vec<String> = workload.known.failed(service, range.end.0).iter().map(|id| hex(id)).collect();
+        let known: Vec<String> = workload.known.failed(service, range.end.0).iter().map(hex::encode).collect();
         same(&query, &found, &known.iter().map(String::as_str).collect())?;
         responses.push(delay, found.len() as u64);
     }

@@ -3,7 +3,6 @@
 //! Numbers are compared by value, as are strings that consist entirely of a number; amounts with a unit by magnitude;
 //! strings with a text by code point. Values that cannot be compared do not match.
 
-use super::id::hexadecimal;
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::ValueTest;
@@ -58,7 +57,7 @@ impl ValueTest for CompareNumber {
     }
 
     fn id(&self, id: &[u8]) -> bool {
-        self.text(&hexadecimal(id))
+        self.text(&hex::encode(id))
     }
 }
 
@@ -106,7 +105,7 @@ impl ValueTest for CompareText {
     }
 
     fn id(&self, id: &[u8]) -> bool {
-        self.text(&hexadecimal(id))
+        self.text(&hex::encode(id))
     }
 }
 

@@ -122,17 +122,8 @@ pub(super) fn base64_of(text_form: &str) -> Option<&str> {
 }
 
 /// The bytes that a text names in lower-case hexadecimal digits.
-pub(super) fn bytes_of(hex: &str) -> Option<Vec<u8>> {
-    let nibble = |digit: &u8| match digit {
-        b'0'..=b'9' => Some(digit - b'0'),
-        b'a'..=b'f' => Some(digit - b'a' + 10),
-        _ => None,
-    };
-    let pairs = hex.as_bytes().chunks(2).map(|pair| match pair {
-        [high, low] => Some(nibble(high)? << 4 | nibble(low)?),
-        _ => None,
-    });
-    pairs.collect()
+pub(super) fn bytes_of(digits: &str) -> Option<Vec<u8>> {
+    hex::decode(digits).ok().filter(|_| !digits.bytes().any(|digit| digit.is_ascii_uppercase()))
 }
 
 #[cfg(test)]

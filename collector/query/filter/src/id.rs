@@ -46,11 +46,5 @@ fn equal_ids(ids: &[u8], width: usize, wanted: &[u8]) -> RowBitmap {
     found
 }
 
-/// An id as it is shown.
-pub(crate) fn hexadecimal(id: &[u8]) -> String {
-    let digit = |nibble: u8| char::from_digit(u32::from(nibble), 16).unwrap_or('0');
-    id.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
-}
-
 #[cfg(test)]
 mod tests;

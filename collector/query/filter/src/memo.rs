@@ -23,8 +23,19 @@ pub(crate) struct Memo {
     streams: RefCell<(usize, Vec<Option<bool>>)>,
     /// The records that pass, keyed by the numbers of the row group and of its typed column.
     records: RefCell<HashMap<(u64, usize), Option<BooleanBuffer>>>,
+    /// How far the shredded lines of each open row group were searched.
+    lines: RefCell<HashMap<u64, SearchedLines>>,
     /// Recent integers and whether they pass, by their lowest byte.
     ints: RefCell<Vec<Option<(i64, bool)>>>,
+}
+
+/// The search for a piece of text in the shredded lines of a row group.
+#[derive(Debug, Default)]
+pub(crate) struct SearchedLines {
+    /// A bit for each column that was searched.
+    pub(crate) columns: u128,
+    /// The records that may hold the piece; `None` before the skeletons were searched.
+    pub(crate) found: Option<BooleanBuffer>,
 }
 
 /// Which of some strings pass.
@@ -71,6 +82,16 @@ impl Memo {
             known.clear();
         }
         known.entry(column).or_insert_with(find).clone()
+    }
+
+    /// The search in the shredded lines of a row group, which the caller continues.
+    pub(crate) fn lines(&self, group: u64) -> RefMut<'_, SearchedLines> {
+        RefMut::map(self.lines.borrow_mut(), |known| {
+            if known.len() >= OPEN_GROUPS_MAX && !known.contains_key(&group) {
+                known.clear();
+            }
+            known.entry(group).or_default()
+        })
     }
 
     /// Which of the distinct strings pass; `None` if testing the candidates' own strings is less work.

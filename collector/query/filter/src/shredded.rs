@@ -1,9 +1,10 @@
 //! Rules out shredded lines for a text search without rendering them.
 //!
 //! A value is bordered by quotes, white space or one of `=:,}`. So a piece of a term that has none of these is wholly within
-//! one value, or within the skeleton.
+//! one value, or within the skeleton. Only the columns that the candidates use are read.
 
 use super::bitmap::RowBitmap;
+use super::memo::SearchedLines;
 use super::prefilter::Prefilter;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE};
@@ -11,9 +12,6 @@ use crate::guard::{QueryGuard, Stop};
 use arrow_array::Array;
 use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use engine::{AttributeColumn, BodyKind, ShreddedLines, Strings};
-
-/// The key of the result in a memo. No column has this number.
-const WHOLE_LINES: usize = usize::MAX;
 
 /// The candidates whose body may pass.
 pub(crate) fn possible_lines(
@@ -28,30 +26,38 @@ pub(crate) fn possible_lines(
     else {
         return Ok(candidates);
     };
-    if candidates.is_empty() || !lines.has_any(candidates.rows().map(|row| slice.rows().start + row)) {
+    let rows = || candidates.rows().map(|row| slice.rows().start + row);
+    if candidates.is_empty() || !lines.has_any(rows()) {
         return Ok(candidates);
     }
-    let mut stop = None;
-    let possible = memo.records((opened, WHOLE_LINES), || {
-        with_piece(lines, piece, batch.len(), guard).inspect_err(|why| stop = Some(*why)).ok()
-    });
-    stop.map_or_else(|| Ok(possible.map_or(candidates, |rows| slice.mask(&rows).and(candidates))), Err)
+    let mut searched = memo.lines(opened);
+    let columns = lines.columns_of(rows()) & !searched.columns;
+    if columns != 0 || searched.found.is_none() {
+        let found = with_piece(lines, piece, &searched, columns, batch.len(), guard)?;
+        *searched = SearchedLines { columns: searched.columns | columns, found: Some(found) };
+    }
+    Ok(searched.found.as_ref().map_or(candidates, |rows| slice.mask(rows).and(candidates)))
 }
 
-/// The records whose line may hold a folded piece, and all whose line is stored as text.
+/// Continues the search for a folded piece in more columns. Lines that are stored as text always count as found.
 fn with_piece(
     lines: ShreddedLines<'_>,
     piece: &str,
+    searched: &SearchedLines,
+    columns: u128,
     records: usize,
     guard: &QueryGuard,
 ) -> Result<BooleanBuffer, Stop> {
     let (prefilter, skeletons) = (Prefilter::of_part(piece), lines.skeletons());
     let mut found = BooleanBufferBuilder::new(records);
-    found.append_buffer(&BooleanBuffer::collect_bool(records, |row| {
-        !skeletons.is_valid(row) || skeletons.value(row).is_empty()
-    }));
-    add_strings(skeletons, &prefilter, &mut found, guard)?;
-    for column in (0..lines.keys().len()).filter(|column| lines.has_values(*column)) {
+    if let Some(known) = &searched.found {
+        found.append_buffer(known);
+    } else {
+        let is_text = |row| !skeletons.is_valid(row) || skeletons.value(row).is_empty();
+        found.append_buffer(&BooleanBuffer::collect_bool(records, is_text));
+        add_strings(skeletons, &prefilter, &mut found, guard)?;
+    }
+    for column in (0..lines.keys().len()).filter(|column| columns >> column & 1 == 1) {
         guard.spend(records * WORK_PER_VALUE)?;
         if !matches!(lines.keys()[column].kind, BodyKind::Str | BodyKind::Json) {
             lines.scalars_with(column, piece, &mut |row| found.set_bit(row, true));

@@ -9,7 +9,6 @@
 use super::bitmap::RowBitmap;
 use super::equals::base64_of;
 use super::exact::ExactMatcher;
-use super::id::hexadecimal;
 use super::index::IndexTest;
 use super::memo::Memo;
 use super::number::Number;
@@ -185,7 +184,7 @@ impl ValueTest for TextTest {
     }
 
     fn id(&self, id: &[u8]) -> bool {
-        self.matcher.is_match(&hexadecimal(id))
+        self.matcher.is_match(&hex::encode(id))
     }
 
     fn piece(&self) -> Option<&str> {

@@ -2,7 +2,7 @@
 //! at the times that their senders gave. Native histograms are the exception: they are passed as they were sent.
 
 use crate::bounds::Bounds;
-use crate::labels::{hex, pairs, unescaped};
+use crate::labels::{pairs, unescaped};
 use crate::limits::{EXEMPLAR_AGE_MAX, FRESH, STALE_AFTER};
 use crate::native::NativePoint;
 use crate::numbers;
@@ -119,9 +119,9 @@ impl Recorded {
         if let Some(number) = number.filter(|number| is_plausible && **number != NO_SERIES) {
             static NAMES: LazyLock<[Arc<str>; 2]> = LazyLock::new(|| ["trace_id".into(), "span_id".into()]);
             let mut labels = Vec::with_capacity(NAMES.len());
-            labels.push((NAMES[0].clone(), hex(&exemplar.trace_id).into()));
+            labels.push((NAMES[0].clone(), hex::encode(exemplar.trace_id).into()));
             if exemplar.span_id != [0; 8] {
-                labels.push((NAMES[1].clone(), hex(&exemplar.span_id).into()));
+                labels.push((NAMES[1].clone(), hex::encode(exemplar.span_id).into()));
             }
             let labels = LabelSet::new(labels);
             sink.append_exemplar(*number, &Exemplar { time_ms: millis(time), value: exemplar.value, labels });

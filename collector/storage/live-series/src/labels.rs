@@ -124,13 +124,6 @@ pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }
 
-/// An id in lower-case hexadecimal digits.
-pub(crate) fn hex(id: &[u8]) -> String {
-    let digit = |half: u8| b"0123456789abcdef"[usize::from(half)];
-    let digits: Vec<[u8; 2]> = id.iter().map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect();
-    String::from_utf8(digits.into_flattened()).expect("digits are ASCII")
-}
-
 /// The names and values in a text of labels; values stay escaped.
 pub(crate) fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let mut rest = text;

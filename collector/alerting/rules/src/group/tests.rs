@@ -79,7 +79,7 @@ fn evaluate(
     results: &FakeSource,
     written: &mut Written,
 ) -> Vec<(String, &'static str)> {
-    let due = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).due;
+    let due = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).to_send;
     due.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
 }
 
@@ -157,7 +157,7 @@ fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
     rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
     results.points.replace(vec![("cart", 0.0)]);
     let evaluated = group.evaluate(MINUTE, &results, &mut |work| work(&mut written));
-    assert!(evaluated.due[0].annotations[0].1.starts_with("<error expanding template: "));
+    assert!(evaluated.to_send[0].annotations[0].1.starts_with("<error expanding template: "));
     assert_eq!((evaluated.failed.len(), evaluated.failed_templates.len()), (0, 1));
     assert!(group.evaluate(2 * MINUTE, &results, &mut |work| work(&mut written)).failed_templates.is_empty());
 }

@@ -317,6 +317,7 @@ impl<'a> Counter<'a> {
             _ => *field == Field::ScopeName,
         });
         guard.spend(matches.count() * WORK_PER_LINE)?;
+        let bodies = (!self.counts_lines()).then(|| columns.bodies_of(matches.slice.rows()));
         // Sorted so that rows with the same labels follow each other, and among them the rows of a cell.
         let alike = |row: usize| (streams[row], severities[row], if are_of_streams { 0 } else { row });
         let mut rows: Vec<_> =
@@ -328,9 +329,9 @@ impl<'a> Counter<'a> {
                 break;
             }
             for of_cell in of_series.chunk_by(|one, other| one.1 == other.1) {
-                let value = match self.counts_lines() {
-                    true => of_cell.len(),
-                    false => of_cell.iter().map(|(.., row)| columns.body().value(*row).len()).sum(),
+                let value = match &bodies {
+                    None => of_cell.len(),
+                    Some(bodies) => of_cell.iter().map(|(.., row)| bodies.texts.value(row - bodies.first).len()).sum(),
                 };
                 self.table.add(series, of_cell[0].1, value as f64, held)?;
             }
@@ -415,9 +416,6 @@ impl Accumulator for Counter<'_> {
         touch_fields(columns, &[Field::Time, Field::Service]);
         touch_fields(columns, &self.fields);
         columns.severity();
-        if !self.counts_lines() {
-            touch_fields(columns, &[Field::Body]);
-        }
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {

@@ -1,6 +1,6 @@
 //! The input of `stats`, `top` and `sort | limit`: some rows, with a [`Column`] for each field that the pipe reads.
 //!
-//! Columns borrow from the batch where they can, also after a `parse` and its `where`. All other rows are read through a
+//! Columns borrow from the batch where they can, also after `fields`, or after a `parse` and its `where`. All other rows are read through a
 //! [`View`] and collected in a [`RowBuffer`], so each operator has one implementation.
 //!
 //! Start at [`ChunkReader::read`].
@@ -134,6 +134,7 @@ impl<'a> ChunkReader<'a> {
     ) -> Result<Option<Chunk<'a>>, Stop> {
         let parsed = match self.steps {
             [] => Vec::new(),
+            [RowStep::Fields(choice)] if self.fields.iter().all(|field| choice.passes_on(field)) => Vec::new(),
             [RowStep::Parse(parse), filters @ ..] => {
                 for step in filters {
                     let RowStep::Where(filter, reads) = step else { return Ok(None) };

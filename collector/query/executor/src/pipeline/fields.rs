@@ -4,7 +4,7 @@
 //! field that is not shown.
 
 use super::cell::Cell;
-use super::view::{Base, View};
+use super::view::{Base, View, provides};
 use filter::{QueryError, QueryGuard, Stop};
 use model::{ChosenField, Field, Record, RecordField, Severity, Span, SpanKind, SpanStatus, Stream, Value};
 use std::sync::Arc;
@@ -53,6 +53,12 @@ impl Choice {
     /// The fields that the columns are read from.
     pub(crate) fn sources(&self) -> &[Field] {
         &self.sources
+    }
+
+    /// True when later pipes find this field with its own value.
+    pub(crate) fn passes_on(&self, field: &Field) -> bool {
+        let shown = self.shown.iter().zip(&self.sources).find(|(shown, _)| provides(shown, field));
+        shown.is_some_and(|(_, source)| source == field)
     }
 
     /// The fields that are left out.

@@ -67,8 +67,14 @@ pub(super) fn gather(
         Target::Groups(_) | Target::Sort(_) | Target::First(_) => {}
     }
     // Steps have caches, so each worker compiles its own.
-    let (outputs, mut progress) =
-        scan.in_any_order(guard, || Ok(Feed::new(Plan::new(request)?.steps, template.target()?)))?;
+    let verdicts = Arc::default();
+    let (outputs, mut progress) = scan.in_any_order(guard, || {
+        let mut steps = Plan::new(request)?.steps;
+        if let Some(RowStep::Parse(parse)) = steps.first_mut() {
+            parse.share_verdicts(Arc::clone(&verdicts));
+        }
+        Ok(Feed::new(steps, template.target()?))
+    })?;
     scan.sources.close_all();
     progress.matched = outputs.iter().map(|(_, matched)| matched).sum();
     targets.extend(outputs.into_iter().map(|(target, _)| target));

@@ -12,7 +12,7 @@ mod columns;
 use super::cell::Cell;
 use super::view::View;
 use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
-use filter::{CompiledFilter, QueryError, QueryGuard, Stop, compile_regex, json_fields, logfmt_fields};
+use filter::{CompiledFilter, QueryError, QueryGuard, SharedVerdicts, Stop, compile_regex, json_fields, logfmt_fields};
 use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
 use std::cell::OnceCell;
 use std::sync::Arc;
@@ -24,6 +24,8 @@ pub(crate) struct Parse {
     how: How,
     /// The expression as a filter on bodies, compiled on first use.
     prefilter: OnceCell<Option<Box<CompiledFilter>>>,
+    /// What the parts' indexes say about that filter.
+    verdicts: Arc<SharedVerdicts>,
 }
 
 #[derive(Debug)]
@@ -46,7 +48,17 @@ impl Parse {
                 How::Regex(InterruptibleRegex::new(regex), named)
             }
         };
-        Ok(Parse { from: from.cloned().unwrap_or(Field::Body), how, prefilter: OnceCell::new() })
+        Ok(Parse {
+            from: from.cloned().unwrap_or(Field::Body),
+            how,
+            prefilter: OnceCell::new(),
+            verdicts: Arc::default(),
+        })
+    }
+
+    /// Uses the same verdicts as this pipe of the scan's other workers, so that each part's index is searched once.
+    pub(crate) fn share_verdicts(&mut self, verdicts: Arc<SharedVerdicts>) {
+        self.verdicts = verdicts;
     }
 
     /// The field that is read.

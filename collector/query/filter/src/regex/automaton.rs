@@ -11,6 +11,7 @@
 //! Start at [`Automaton::judge`].
 
 use crate::limits::{AUTOMATON_BYTES_MAX, AUTOMATON_STATES_MAX, AUTOMATON_STEPS_MAX};
+use basics::TextHash;
 use model::limits::REGEX_PROGRAM_BYTES_MAX;
 use parking_lot::Mutex;
 use regex_automata::hybrid::LazyStateID;
@@ -20,7 +21,7 @@ use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use text_index::{CharacterSet, ShapePiece, ShapeText, VariableForm};
 
 /// An expression as an automaton that reads shapes. It is built on first use.
@@ -45,7 +46,7 @@ impl fmt::Debug for Automaton {
 struct Memory {
     cache: Cache,
     /// For each set of characters one byte of each class that the automaton tells apart in it.
-    bytes_of: HashMap<CharacterSet, Vec<u8>>,
+    bytes_of: HashMap<CharacterSet, Arc<[u8]>, TextHash>,
     /// For the shapes of the current part.
     steps_left: usize,
     /// The cache is full.
@@ -88,7 +89,7 @@ impl Built {
         if dfa.get_nfa().has_empty() && !dfa.get_nfa().look_set_any().is_empty() {
             return None;
         }
-        let (cache, bytes_of) = (dfa.create_cache(), HashMap::new());
+        let (cache, bytes_of) = (dfa.create_cache(), HashMap::default());
         let memory = Memory { cache, bytes_of, steps_left: AUTOMATON_STEPS_MAX, is_full: false };
         Some(Built { dfa, memory: Mutex::new(memory) })
     }
@@ -153,48 +154,78 @@ struct Paths<'a> {
 }
 
 impl Paths<'_> {
-    fn read(&mut self, bytes: &[u8]) -> Result<(), Unclear> {
-        for byte in bytes {
+    fn read(&mut self, mut bytes: &[u8]) -> Result<(), Unclear> {
+        loop {
+            bytes = self.read_alone(bytes)?;
+            let Some(byte) = bytes.split_off_first() else { return Ok(()) };
             for index in 0..self.states.len() {
                 self.step(self.states[index], *byte)?;
             }
             std::mem::swap(&mut self.states, &mut self.next);
             self.next.clear();
         }
-        Ok(())
+    }
+
+    /// Follows the only path, if there is one, until it is about to end. Returns the remaining bytes.
+    fn read_alone<'b>(&mut self, bytes: &'b [u8]) -> Result<&'b [u8], Unclear> {
+        let state = match &mut self.states[..] {
+            [] => return Ok(&[]),
+            [state] => state,
+            _ => return Ok(bytes),
+        };
+        let mut count = 0;
+        for byte in bytes {
+            let reached = self.dfa.next_state(&mut self.memory.cache, *state, *byte).map_err(|_| self.memory.fill())?;
+            if reached.is_tagged() {
+                break;
+            }
+            (*state, count) = (reached, count + 1);
+        }
+        self.memory.steps_left = self.memory.steps_left.checked_sub(count).ok_or(Unclear)?;
+        Ok(&bytes[count..])
     }
 
     fn read_variable(&mut self, form: &VariableForm) -> Result<(), Unclear> {
         self.read(form.head())?;
         if !form.between().is_empty() {
-            let bytes = self.bytes_of(form.between());
-            // Reading fewer bytes than the minimum only makes the language larger.
-            for _ in 0..form.shortest().min(SHORTEST_READ_MAX) {
-                let states = std::mem::take(&mut self.states);
-                self.states = self.any_of(&states, &bytes)?;
-            }
-            let mut newest = self.states.clone();
-            while !newest.is_empty() {
-                let reached = self.any_of(&newest, &bytes)?;
-                newest = reached.into_iter().filter(|state| !self.states.contains(state)).collect();
-                self.states.extend_from_slice(&newest);
-                are_few(&self.states)?;
-            }
+            self.read_between(form)?;
         }
         self.read(form.tail())
     }
 
-    /// The states after one more of these bytes.
-    fn any_of(&mut self, states: &[LazyStateID], bytes: &[u8]) -> Result<Vec<LazyStateID>, Unclear> {
-        for state in states {
-            for byte in bytes {
-                self.step(*state, *byte)?;
+    /// Reads the part of a variable between its head and its tail.
+    fn read_between(&mut self, form: &VariableForm) -> Result<(), Unclear> {
+        let bytes = self.bytes_of(form.between());
+        // Reading fewer bytes than the minimum only makes the language larger.
+        for _ in 0..form.shortest().min(SHORTEST_READ_MAX) {
+            for index in 0..self.states.len() {
+                self.step_by_each(self.states[index], &bytes)?;
+            }
+            std::mem::swap(&mut self.states, &mut self.next);
+            let is_settled = self.states == self.next;
+            self.next.clear();
+            if is_settled {
+                return Ok(());
             }
         }
-        Ok(std::mem::take(&mut self.next))
+        // Adds the states that further bytes reach.
+        self.next.extend_from_slice(&self.states);
+        let mut index = 0;
+        while let Some(state) = self.next.get(index).copied() {
+            self.step_by_each(state, &bytes)?;
+            index += 1;
+        }
+        std::mem::swap(&mut self.states, &mut self.next);
+        self.next.clear();
+        Ok(())
+    }
+
+    fn step_by_each(&mut self, state: LazyStateID, bytes: &[u8]) -> Result<(), Unclear> {
+        bytes.iter().try_for_each(|byte| self.step(state, *byte))
     }
 
     /// Advances from a state, into [`Paths::next`].
+    #[inline]
     fn step(&mut self, state: LazyStateID, byte: u8) -> Result<(), Unclear> {
         self.memory.steps_left = self.memory.steps_left.checked_sub(1).ok_or(Unclear)?;
         let reached = self.dfa.next_state(&mut self.memory.cache, state, byte);
@@ -225,7 +256,7 @@ impl Paths<'_> {
         Ok(())
     }
 
-    fn bytes_of(&mut self, characters: CharacterSet) -> Vec<u8> {
+    fn bytes_of(&mut self, characters: CharacterSet) -> Arc<[u8]> {
         let classes = self.dfa.byte_classes();
         if self.memory.bytes_of.len() >= SETS_KEPT_MAX {
             self.memory.bytes_of.clear();

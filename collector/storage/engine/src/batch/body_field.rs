@@ -88,6 +88,11 @@ impl<'a> BodyField<'a> {
         })
     }
 
+    /// True when a column says that a record's value is JSON's `null`.
+    pub fn is_null(&self, row: usize) -> bool {
+        self.json.is_some_and(|json| json.is_valid(row) && json.value(row) == "null")
+    }
+
     /// The bytes of skeletons that [`BodyField::others`] has yet to search. A query reports them to its guard first.
     pub fn work(&self) -> usize {
         let lines = self.batch.shredded().filter(|lines| !self.is_covered() && self.known_others(*lines).is_none());

@@ -198,6 +198,20 @@ impl<'a> ShreddedLines<'a> {
         rows.any(|row| skeletons.is_valid(row) && !skeletons.value(row).is_empty())
     }
 
+    /// A bit for each column that the skeleton of one of these records uses.
+    pub fn columns_of(self, rows: impl Iterator<Item = usize>) -> u128 {
+        let (skeletons, mut skeleton) = (self.skeletons(), Skeleton::default());
+        let (mut columns, mut recent) = (0, [usize::MAX; RECENT_SKELETONS]);
+        for row in rows.filter(|row| skeletons.is_valid(*row)) {
+            let code = skeletons.code(row);
+            if std::mem::replace(&mut recent[code % RECENT_SKELETONS], code) != code {
+                self.read_skeleton(skeletons.value(row), &mut skeleton);
+                columns = skeleton.placeholders.iter().fold(columns, |all, placeholder| all | 1 << placeholder.column);
+            }
+        }
+        columns
+    }
+
     /// The bodies of the records from `number` times [`MESSAGE_PAGE_RECORDS`] on.
     pub(super) fn page(self, number: usize) -> &'a StringArray {
         let start = number * MESSAGE_PAGE_RECORDS;

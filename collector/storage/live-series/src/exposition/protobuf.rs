@@ -5,7 +5,7 @@
 //! by the first series of a message.
 
 use super::{FamilyWriter, LIMIT_HELP, LIMIT_NAME, ShownSeries, TARGET_HELP, cumulative, declared_unit};
-use crate::labels::{hex, pairs, unescaped};
+use crate::labels::{pairs, unescaped};
 use crate::native::Native;
 use crate::numbers;
 use crate::series::{Histogram, SeriesValue};
@@ -216,8 +216,8 @@ fn write_summary(out: &mut MessageWriter<'_>, sent: &SummaryPoint) {
 /// Writes labels, value and time.
 fn write_exemplar(out: &mut MessageWriter<'_>, number: u32, exemplar: &PointExemplar) {
     nested(out, number, |out| {
-        write_label(out, 1, "trace_id", &hex(&exemplar.trace_id));
-        write_label(out, 1, "span_id", &hex(&exemplar.span_id));
+        write_label(out, 1, "trace_id", &hex::encode(exemplar.trace_id));
+        write_label(out, 1, "span_id", &hex::encode(exemplar.span_id));
         out.fixed64(2, exemplar.value.to_bits());
         write_time(out, 3, exemplar.time_unix_nano / 1_000_000);
     });

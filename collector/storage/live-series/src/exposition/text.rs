@@ -1,7 +1,7 @@
 //! Series as text: the format that Prometheus calls 0.0.4, and OpenMetrics 1.0, which adds exemplars.
 
 use super::{FamilyWriter, Format, LIMIT_HELP, LIMIT_NAME, ShownSeries, TARGET_HELP, cumulative, declared_unit};
-use crate::labels::{hex, push_escaped, push_label};
+use crate::labels::{push_escaped, push_label};
 use crate::numbers;
 use crate::series::{Histogram, SeriesValue};
 use crate::table::{Family, FamilyKind, Source};
@@ -111,7 +111,7 @@ impl Line<'_, '_> {
     fn end(&mut self, exemplar: Option<&PointExemplar>) {
         let out = &mut *self.out;
         if let Some(exemplar) = exemplar.filter(|_| self.has_exemplars) {
-            let (trace_id, span_id) = (hex(&exemplar.trace_id), hex(&exemplar.span_id));
+            let (trace_id, span_id) = (hex::encode(exemplar.trace_id), hex::encode(exemplar.span_id));
             numbers::push(out, format_args!(" # {{trace_id=\"{trace_id}\",span_id=\"{span_id}\"}} "));
             numbers::push_value(out, exemplar.value);
             if exemplar.time_unix_nano > 0 {

@@ -8,7 +8,7 @@ use super::super::view::MESSAGE;
 use super::{Column, span_of};
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray};
 use engine::{AttributeColumn, Batch, KeyPlace, RestColumn, Strings};
-use model::{Field, RecordField, Severity, Stream, ValueKind};
+use model::{Field, RecordField, Severity, Stream, Value, ValueKind};
 use record_store::RecordColumns;
 use std::borrow::Cow;
 
@@ -23,10 +23,11 @@ impl<'a> Column<'a> {
             (Field::Attribute(key), _) => attribute(batch, key, rows),
             (Field::BodyPath(path), _) => {
                 let field = batch.body_field(path.as_str());
-                let is_other = |row| field.others().value(row);
-                first_present(field.columns(), rows).or(rows, |rows| {
-                    Column::coded(rows, |row| is_other(row).into(), |row| MISSING.filter(|_| !is_other(row)))
-                })
+                // Rows outside the typed columns lack the field, have `null` there, or must be parsed.
+                let values = [MISSING, Some(CellRef::Other(&Value::Empty)), None];
+                let index = |row| if field.others().value(row) { 2 - usize::from(field.is_null(row)) } else { 0 };
+                first_present(field.columns(), rows)
+                    .or(rows, |rows| Column::coded(rows, |row| index(row) as u64, |row| values[index(row)]))
             }
             (Field::Body | Field::Record(RecordField::Name), _) => bodies(columns, rows),
             (Field::Service, _) => of_streams(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
@@ -173,7 +174,18 @@ fn ids<'a, const BYTES: usize>(
     id: impl Fn([u8; BYTES]) -> CellRef<'a>,
 ) -> Column<'a> {
     let (ids, _) = ids.value_data().as_chunks();
-    numbers(ids, rows, |bytes| if bytes == [0; BYTES] { CellRef::Missing } else { id(bytes) })
+    // The records of a trace often follow each other. The loop has no branch, because the runs are short.
+    let (mut firsts, mut indexes) = (vec![0; rows.len() + 1], vec![0; rows.len()]);
+    let (mut count, mut last) = (0, [0; BYTES]);
+    for (row, index) in rows.iter().zip(&mut indexes) {
+        let own = ids[*row];
+        let is_present = own != [0; BYTES];
+        firsts[count] = *row;
+        count += usize::from(is_present & (own != std::mem::replace(&mut last, own)));
+        *index = count * usize::from(is_present);
+    }
+    let present = firsts[..count].iter().map(|row| Some(id(ids[*row])));
+    Column { values: std::iter::once(MISSING).chain(present).collect(), indexes }
 }
 
 fn texts<'a>(texts: Option<&'a StringArray>, rows: &[usize]) -> Column<'a> {

@@ -130,7 +130,8 @@ impl Parse {
     ) -> Result<Vec<usize>, Stop> {
         let compile = || {
             let target = TextTarget::Field(Field::Body);
-            CompiledFilter::compile(&Filter::Regex { target, regex: regex.plain().as_str().into() }).ok().map(Box::new)
+            let filter = Filter::Regex { target, regex: regex.plain().as_str().into() };
+            CompiledFilter::for_worker(&filter, &self.verdicts).ok().map(Box::new)
         };
         // A filter reads other bodies than strings in its own way.
         let is_indexed =

@@ -3,7 +3,9 @@
 use super::{column, request, run, unnamed};
 use crate::tests::fixture::{NOW, TENANT, dataset, exact, new_logs, record, sealed_snapshot_of};
 use crate::tests::shredded::shredded_dataset;
-use model::{BodyPath, Field, Filter, ParseSyntax, Pipe, RecordField, Signal, SortKey, StatFunction, StatGroup};
+use model::{
+    BodyPath, ChosenField, Field, Filter, ParseSyntax, Pipe, RecordField, Signal, SortKey, StatFunction, StatGroup,
+};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -59,15 +61,24 @@ fn parse() -> impl Strategy<Value = Vec<Pipe>> {
         .prop_map(|(syntax, from, filters)| [vec![Pipe::Parse { syntax, from }], filters].concat())
 }
 
+/// A `fields` pipe that keeps these fields, unless they have the same name.
+fn choice(fields: &[Field; 2]) -> Option<Pipe> {
+    let chosen = fields.iter().map(|field| ChosenField { field: field.clone(), name: None, is_left_out: false });
+    (fields[0].column_name() != fields[1].column_name()).then(|| Pipe::Fields(chosen.collect()))
+}
+
 proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn fields_of_logs_are_the_same_in_columns(
-        dataset in prop_oneof![dataset(), shredded_dataset()], slice_records in 1..12usize,
+        dataset in prop_oneof![dataset(), shredded_dataset()], slice_records in 1..12usize, are_chosen in any::<bool>(),
         queries in vec((proptest::option::of(parse()), [field(), field()]), 4),
     ) {
-        queries.into_iter().for_each(|(parse, fields)| check(&dataset.snapshot, parse.unwrap_or_default(), fields, slice_records));
+        for (parse, fields) in queries {
+            let steps = parse.unwrap_or_else(|| Vec::from_iter(choice(&fields).filter(|_| are_chosen)));
+            check(&dataset.snapshot, steps, fields, slice_records);
+        }
     }
 }
 
