@@ -3,8 +3,6 @@
 //! Start at [`cpu_of`] and [`FilesOf`].
 
 use model::Signal;
-use nix::time::ClockId;
-use nix::unistd::Pid;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
@@ -15,8 +13,16 @@ use testkit::http_client;
 use testkit::outrigger_process::OutriggerProcess;
 
 /// Processor time, user and system, that a process has used.
+#[cfg(target_os = "linux")]
 pub fn cpu_of(id: u32) -> io::Result<Duration> {
-    Ok(ClockId::pid_cpu_clock_id(Pid::from_raw(id.cast_signed()))?.now()?.into())
+    let process = nix::unistd::Pid::from_raw(id.cast_signed());
+    Ok(nix::time::ClockId::pid_cpu_clock_id(process)?.now()?.into())
+}
+
+/// Always fails, because only Linux shows the CPU clock of another process.
+#[cfg(not(target_os = "linux"))]
+pub fn cpu_of(_id: u32) -> io::Result<Duration> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "benchmarks measure CPU time only on Linux"))
 }
 
 /// Memory that a process holds at this moment, in KiB.
