@@ -198,6 +198,6 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
     let snapshot = part_of(lines, PartSettings::SEALED.fit_into(64 * MIB));
-    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 10 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
 }

@@ -4,9 +4,9 @@ use crate::attributes::{KeyCounts, TypedKey, frequent};
 use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::limits::{
-    ATTRIBUTE_COLUMNS_MAX, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET,
-    LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES,
-    SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
+    ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,
+    KEPT_BYTES, KEPT_SHARE_OF_BUDGET, LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES,
+    SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
 use crate::overhang::Overhang;
 use crate::part::column_characters::ColumnCharacters;
@@ -81,15 +81,15 @@ impl PartSettings {
         }
     }
 
-    /// The settings for a part with this many columns for the fields of bodies. Its row groups are smaller, because a
-    /// reader holds their text several times, and a slot for each record in each column.
+    /// The settings for a part with this many columns for the fields of bodies. A reader holds their text several
+    /// times, and a slot for each record in each column. Row groups shrink no more than that requires, because a writer
+    /// holds the metadata of every column of every row group.
     pub(crate) fn with_body_columns(self, count: usize) -> PartSettings {
-        let Some(records_max) = self.group_text_bytes.checked_div((count * size_of::<u64>()) as u64) else {
-            return self;
-        };
+        let slot_bytes_max = self.group_text_bytes.saturating_mul(BODY_SLOT_BYTES_PER_TEXT_BYTE);
+        let Some(records_max) = slot_bytes_max.checked_div((count * size_of::<u64>()) as u64) else { return self };
         PartSettings {
             group_records: self.group_records.min(usize::try_from(records_max).unwrap_or(usize::MAX)).max(1),
-            group_text_bytes: self.group_text_bytes.div_ceil(SHREDDED_TEXT_COPIES),
+            group_text_bytes: self.group_text_bytes.min(GROUP_TEXT_BYTES / SHREDDED_TEXT_COPIES),
             ..self
         }
     }
