@@ -74,9 +74,9 @@ fn routes() -> Routes<ApiState> {
     values::add_routes(&mut routes);
     batch::add_routes(&mut routes);
     inspect::add_routes(&mut routes);
-    for method in [Method::GET, Method::POST] {
-        stats::add_routes(&mut routes, &method);
-        tail::add_routes(&mut routes, &method);
+    for (method, id_suffix) in [(Method::GET, ""), (Method::POST, "_by_post")] {
+        stats::add_routes(&mut routes, &method, id_suffix);
+        tail::add_routes(&mut routes, &method, id_suffix);
     }
     routes.add_document("/v1/openapi.json", document);
     routes

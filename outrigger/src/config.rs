@@ -35,7 +35,7 @@ pub(crate) struct OutriggerConfig {
     pub(crate) data_dir: PathBuf,
     /// Memory limits.
     pub(crate) memory: MemoryConfig,
-    /// The queue-bridge: a durable message queue with an HTTP API, optionally connected to RabbitMQ.
+    /// The queue-bridge: a message queue with an HTTP API, either embedded or on RabbitMQ or Kafka.
     pub(crate) queue: QueueBridgeConfig,
     /// Authentication and access control. Without these settings, only clients on this machine can connect.
     pub(crate) security: SecurityConfig,

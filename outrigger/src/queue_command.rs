@@ -45,7 +45,7 @@ pub(crate) enum QueueCommand {
     Dead(DeadArgs),
     /// Return dead letters to their subscription for redelivery
     Redrive(RedriveArgs),
-    /// Show the status and message counts of each RabbitMQ route
+    /// Show the status and message counts of each import from and export to RabbitMQ
     Routes(RoutesArgs),
     /// Retry RabbitMQ messages that were parked because their topic refused them
     Retake(RetakeArgs),
@@ -306,6 +306,8 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = format!("/topics/{}", encoded(&args.topic));
     let end = client.call::<TopicBody>(Call::get(&path)).await?.next_sequence;
+    // A broker has none, and the next request gets the refusal that says what to do.
+    let end = end.unwrap_or(0);
     let mut next = end.saturating_sub(u64::from(args.lines)).max(1);
     loop {
         let Messages::<Value> { messages, next: next_page } =

@@ -5,12 +5,10 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use http::{HeaderValue, StatusCode, header};
+use queue_backend::BackendError;
 use queue_engine::QueueError;
 use service::CollectError;
 use service::api_error::{ErrorBody, ErrorDetails};
-
-/// The message that callers get when the disk fails.
-const DISK_FAILED: &str = "the queue's disk is temporarily unavailable";
 
 /// A failed request. It has the error body of all our APIs, and the queue's own statuses.
 #[derive(Debug)]
@@ -30,16 +28,6 @@ impl ApiError {
     /// The request contradicts itself or a rule.
     pub(crate) fn invalid(message: impl Into<String>) -> ApiError {
         ApiError::new(ErrorClass::Invalid, "invalid", message)
-    }
-
-    /// Who must act.
-    pub(crate) fn class(&self) -> ErrorClass {
-        self.class
-    }
-
-    /// The reason in one word.
-    pub(crate) fn code(&self) -> &'static str {
-        self.code
     }
 
     /// The reason, for people.
@@ -72,37 +60,23 @@ fn status_of(class: ErrorClass, code: &str) -> StatusCode {
 
 impl From<CollectError> for ApiError {
     fn from(error: CollectError) -> ApiError {
-        let code = match &error {
-            CollectError::TooLarge { .. } => "too_large",
-            CollectError::Memory { .. } => "busy",
-            CollectError::Incomplete(_) => "incomplete",
-        };
-        ApiError::new(error.class(), code, error.to_string())
+        BackendError::from(error).into()
     }
 }
 
 impl From<QueueError> for ApiError {
     fn from(error: QueueError) -> ApiError {
-        let class = error.class();
-        // File paths are shown only to the operator.
-        let message = match class {
-            // The maintenance thread logs a lasting state when it begins and when it ends.
-            ErrorClass::Unavailable if matches!(error, QueueError::DiskFull | QueueError::OutcomeUnknown(_)) => {
-                error.to_string()
-            }
-            ErrorClass::Unavailable if matches!(error, QueueError::Refused(_)) => DISK_FAILED.to_owned(),
-            ErrorClass::Unavailable | ErrorClass::Corrupt | ErrorClass::Internal => {
-                tracing::warn!(error = basics::error_chain(&error).as_str(), "the queue failed");
-                DISK_FAILED.to_owned()
-            }
-            ErrorClass::Invalid
-            | ErrorClass::TooLarge
-            | ErrorClass::Forbidden
-            | ErrorClass::NotFound
-            | ErrorClass::Quota
-            | ErrorClass::Overloaded => error.to_string(),
-        };
-        ApiError::new(class, error.code(), message)
+        BackendError::from(error).into()
+    }
+}
+
+impl From<BackendError> for ApiError {
+    fn from(error: BackendError) -> ApiError {
+        // The maintenance thread logs a log that refuses entries, when that begins and when it ends.
+        if error.is_of_disk() && !matches!(error, BackendError::Queue(QueueError::Refused(_))) {
+            tracing::warn!(error = basics::error_chain(&error).as_str(), "the queue failed");
+        }
+        ApiError::new(error.class(), error.code(), error.public_text())
     }
 }
 

@@ -7,7 +7,7 @@ pub use crate::dead_letters::{Changed, DeadLetterBody, DeadLetters};
 pub use crate::message_json::MessageFields;
 pub use crate::publish::Stored;
 pub use crate::pull::{Deliveries, DeliveryBody};
-pub use crate::rabbitmq::status::RouteStatus;
 pub use crate::settle::{ResultBody, Results};
 pub use crate::subscriptions::SubscriptionBody;
 pub use crate::topics::{Messages, TopicBody, Topics};
+pub use queue_rabbitmq::routes::RouteStatus;

@@ -2,12 +2,11 @@
 
 use crate::api_error::ApiError;
 use crate::body;
-use crate::rabbitmq;
-use crate::rabbitmq::status::RouteStatus;
 use crate::routes::{ApiState, Routes, Tenant};
 use axum::Json;
 use axum::extract::{Request, State};
 use basics::ErrorClass;
+use queue_rabbitmq::routes::RouteStatus;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::Operation;
@@ -19,11 +18,13 @@ pub struct RouteList<R = RouteStatus> {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/queue/routes", "List RabbitMQ routes")
+    let operation = Operation::get("/api/v1/queue/routes", "List imports and exports")
+        .named("routes", "list_routes")
         .json::<RouteList>(200, "The status and message counts of each route.");
     routes.add(operation, list);
 
     let operation = Operation::post("/api/v1/queue/routes/retake", "Retry the parked messages of a RabbitMQ queue")
+        .named("routes", "retake_parked_messages")
         .description("Returns 404 if no route reads this queue.")
         .body::<QueueBody>()
         .body_example(r#"{"queue": "orders"}"#)
@@ -59,9 +60,9 @@ async fn retake(
     let whole = body::read(request.into_body(), &state.budget).await?;
     let QueueBody { queue } = body::json(&whole.bytes)?;
     if !state.broker_routes.reads(&tenant, &queue) {
-        let message = format!("no route consumes the RabbitMQ queue {queue:?}; see queue.rabbitmq.consume");
+        let message = format!("no route imports the RabbitMQ queue {queue:?}; see queue.rabbitmq.import");
         return Err(ApiError::new(ErrorClass::NotFound, "route_not_found", message));
     }
-    let count = rabbitmq::retake(&state, &queue).await?;
+    let count = queue_rabbitmq::routes::retake(&state.broker_routes, &queue).await?;
     Ok(Json(Retaken { count }))
 }

@@ -6,15 +6,15 @@
 use crate::api_error::ApiError;
 use crate::bounded_json::Object;
 use crate::message_json::{is_json, write_data};
-use crate::rabbitmq::properties::attribute_text;
-use crate::trace_headers::trace_name;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::HeaderMap;
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode, utf8_percent_encode};
+use queue_backend::trace_headers::trace_name;
 use queue_engine::Message;
 use queue_engine::limits::HEADERS_MAX;
+use queue_rabbitmq::properties::attribute_text;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;

@@ -1,8 +1,12 @@
 //! The section `queue` of the configuration file.
 
-use crate::rabbitmq::loops;
-use basics::{GIB, MIB, TenantName};
-use queue_engine::{EngineSettings, Name};
+mod backend;
+
+pub(crate) use backend::{BackendConfig, BrokerAddress, REPLICAS_KEY};
+
+use basics::{GIB, MIB};
+use queue_engine::EngineSettings;
+use queue_rabbitmq::routes::RoutesConfig;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigSize, ListenAddress};
@@ -10,10 +14,12 @@ use std::path::Path;
 
 pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 
-/// The queue-bridge: a durable message queue with an HTTP API, optionally connected to RabbitMQ.
+/// The queue-bridge: a message queue with an HTTP API, either embedded or on RabbitMQ or Kafka.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QueueBridgeConfig {
+    /// A RabbitMQ or Kafka cluster that holds the messages, instead of the embedded queue.
+    pub backend: BackendConfig,
     /// The HTTP listener, which serves the API, health checks and metrics.
     pub http: HttpConfig,
     /// Disk space limit for the messages of all topics. At the limit, settled messages kept for replay are deleted
@@ -28,65 +34,8 @@ pub struct QueueBridgeConfig {
     pub wal: WalConfig,
     /// Webhook delivery for push subscriptions.
     pub webhooks: WebhooksConfig,
-    /// Routes between topics and RabbitMQ queues or exchanges.
-    pub rabbitmq: RabbitMqConfig,
-}
-
-/// Routes between topics and RabbitMQ queues or exchanges.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct RabbitMqConfig {
-    /// The broker's URL, such as amqp://user:${env:PASSWORD}@rabbitmq.example:5672/%2f or amqps://... Needed for routes.
-    pub url: String,
-    /// RabbitMQ queues to consume into topics. Missing queues are created.
-    pub consume: Vec<ConsumeConfig>,
-    /// Topics to forward to RabbitMQ. While the broker is unreachable, messages wait in the topic.
-    pub publish: Vec<PublishConfig>,
-}
-
-/// A RabbitMQ queue that is consumed into a topic.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ConsumeConfig {
-    /// The queue to consume. Messages that can never be accepted are parked in the queue NAME.refused.
-    #[schemars(length(min = 1, max = 247))]
-    pub queue: String,
-    /// The topic to publish the messages to.
-    #[schemars(length(min = 1))]
-    pub topic: String,
-    /// The tenant of the topic.
-    #[serde(default = "default_tenant")]
-    pub tenant: String,
-}
-
-/// A topic that is forwarded to RabbitMQ.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PublishConfig {
-    /// The topic to forward.
-    #[schemars(length(min = 1))]
-    pub topic: String,
-    /// The tenant of the topic.
-    #[serde(default = "default_tenant")]
-    pub tenant: String,
-    /// The exchange to publish to. Leave it empty for the default exchange, which routes to the queue named by the
-    /// routing key.
-    #[serde(default)]
-    pub exchange: String,
-    /// The routing key of forwarded messages.
-    #[schemars(length(min = 1, max = 255))]
-    pub routing_key: String,
-    /// The subscription that tracks what was forwarded.
-    #[serde(default = "default_subscription")]
-    pub subscription: String,
-}
-
-fn default_tenant() -> String {
-    "default".to_owned()
-}
-
-fn default_subscription() -> String {
-    "rabbitmq".to_owned()
+    /// Imports from RabbitMQ into the embedded queue, and exports from it to RabbitMQ.
+    pub rabbitmq: RoutesConfig,
 }
 
 /// Webhook delivery for push subscriptions.
@@ -116,21 +65,19 @@ pub struct WalConfig {
     pub budget: ConfigSize,
 }
 
-/// Longest name of a queue that is read: AMQP allows 255 bytes, and the name of its `.refused` queue takes eight more.
-const QUEUE_NAME_MAX: usize = 247;
-
 /// Length of a log segment. Two are preallocated, so short segments keep start-up cheap.
 const SEGMENT_BYTES: u64 = 8 * MIB;
 
 impl Default for QueueBridgeConfig {
     fn default() -> Self {
         QueueBridgeConfig {
+            backend: BackendConfig::default(),
             http: HttpConfig::default(),
             storage: ConfigSize(16 * GIB),
             memory: ConfigSize(256 * MIB),
             wal: WalConfig::default(),
             webhooks: WebhooksConfig::default(),
-            rabbitmq: RabbitMqConfig::default(),
+            rabbitmq: RoutesConfig::default(),
         }
     }
 }
@@ -150,43 +97,30 @@ impl Default for WalConfig {
 impl QueueBridgeConfig {
     /// Reports values that conflict.
     pub fn check(&self, check: &mut Check<'_>) {
-        let routes = &self.rabbitmq;
-        let is_amqp = ["amqp://", "amqps://"].iter().any(|scheme| routes.url.starts_with(scheme));
-        let is_unused = routes.url.is_empty() && routes.consume.is_empty() && routes.publish.is_empty();
-        if !is_amqp && !is_unused {
-            let allowed = "amqp://USER:PASSWORD@HOST:5672/%2f or amqps://...";
-            check.refuse(&["queue.rabbitmq.url"], "RabbitMQ routes require a broker URL", allowed);
-        }
-        if routes.consume.iter().any(|route| !(1..=QUEUE_NAME_MAX).contains(&route.queue.len())) {
-            let allowed = "names of 1 to 247 bytes, so that .refused can be appended";
-            check.refuse(&["queue.rabbitmq.consume"], "the name of a queue is empty or too long", allowed);
-        }
-        if let Some(PublishConfig { topic, routing_key, .. }) = loops::first_looping(routes) {
-            let message = format!(
-                "these routes form a loop: the topic {topic:?} is forwarded to the queue {routing_key:?}, from which \
-                 queue.rabbitmq.consume leads back into it"
+        self.rabbitmq.check(check);
+        self.backend.check(check);
+        if self.backend.url.is_some() && !(self.rabbitmq.import.is_empty() && self.rabbitmq.export.is_empty()) {
+            let allowed = "one of the two; with a broker as the backend, its own clients share the topics directly";
+            check.refuse(
+                &["queue.rabbitmq", "queue.backend.url"],
+                "imports and exports need the embedded queue",
+                allowed,
             );
-            check.refuse(&["queue.rabbitmq.publish"], message, "one topic to publish to, and another to consume from");
-        }
-        let consume = routes.consume.iter().map(|route| ("consume", &route.topic, &route.tenant, None));
-        let publish =
-            routes.publish.iter().map(|route| ("publish", &route.topic, &route.tenant, Some(&route.subscription)));
-        for (way, topic, tenant, subscription) in consume.chain(publish) {
-            let key = format!("queue.rabbitmq.{way}");
-            for name in std::iter::once(topic).chain(subscription) {
-                if let Err(error) = name.parse::<Name>() {
-                    check.refuse(&[&key], error.to_string(), "names such as orders or shop.orders");
-                }
-            }
-            if let Err(error) = tenant.parse::<TenantName>() {
-                check.refuse(&[&key], error.to_string(), "a tenant such as default");
-            }
         }
     }
 
     /// The listen addresses, each with its configuration key.
     pub fn listeners(&self) -> Vec<(&'static str, &ListenAddress)> {
-        vec![(HTTP_KEY, &self.http.listen)]
+        let replicas = self.backend.replicas.listen.as_ref().filter(|_| self.backend.url.is_some());
+        [(HTTP_KEY, &self.http.listen)].into_iter().chain(replicas.map(|address| (REPLICAS_KEY, address))).collect()
+    }
+
+    /// The host and port of each node of the brokers that it connects to, with the key that names it.
+    pub fn brokers(&self) -> Vec<(&'static str, String, u16)> {
+        let backend = self.backend.broker().ok().flatten().map(|broker| broker.nodes()).unwrap_or_default();
+        let routes = queue_rabbitmq::Endpoints::parse(&self.rabbitmq.url, None).map(|found| found.addresses());
+        let keyed = |key, nodes: Vec<(String, u16)>| nodes.into_iter().map(move |(host, port)| (key, host, port));
+        keyed("queue.backend.url", backend).chain(keyed("queue.rabbitmq.url", routes.unwrap_or_default())).collect()
     }
 
     /// The engine's settings, in a directory and within a memory budget.

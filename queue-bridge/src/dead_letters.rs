@@ -2,7 +2,6 @@
 
 use crate::api_error::ApiError;
 use crate::body;
-use crate::durable::{blocking, durable_off_loop};
 use crate::limits::PAGE_BYTES_MAX;
 use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
@@ -54,11 +53,13 @@ fn body_of(letter: DeadLetter) -> DeadLetterBody<MessageBody<Message>> {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::GET, "/dead-letters", "List dead letters")
+        .named("dead-letters", "list_dead_letters")
         .query::<PageParams>()
         .json::<DeadLetters>(200, "The dead letters, by sequence.");
     routes.add(operation.errors(READ_ERRORS), list);
 
     let operation = on_subscription(Method::POST, "/dead-letters/redrive", "Redrive dead letters")
+        .named("dead-letters", "redrive_dead_letters")
         .description(
             "Returns dead letters to the subscription. Their attempt count is reset, and they no longer expire.",
         )
@@ -68,6 +69,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.errors(WRITE_ERRORS), redrive);
 
     let operation = on_subscription(Method::POST, "/dead-letters/delete", "Delete dead letters")
+        .named("dead-letters", "delete_dead_letters")
         .body::<SelectedBody>()
         .body_example(r#"{"all": true}"#)
         .json::<Changed>(200, "The dead letters were deleted.");
@@ -77,11 +79,10 @@ pub(crate) fn declare(routes: &mut Routes) {
 /// `GET …/dead-letters`.
 async fn list(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
-    let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
     let share = state.shares.of(&target.tenant);
     let turn = share.page_turn().await;
-    let (dead_letters, next) = blocking(move || engine.dead_letters(target.subscription(), from, most)).await?;
+    let (dead_letters, next) = state.backend.dead_letters(target.subscription(), from, most).await?;
     let bytes = dead_letters.iter().map(|letter| letter.message.stored_len() as u64).sum();
     let dead_letters = dead_letters.into_iter().map(body_of).collect();
     let response = responses::json(&share.responses, bytes, DeadLetters { dead_letters, next }).await;
@@ -134,15 +135,14 @@ async fn selected(state: &ApiState, request: Request) -> Result<Selected, ApiErr
 
 /// `POST …/dead-letters/redrive`.
 async fn redrive(State(state): State<ApiState>, target: Target, request: Request) -> Result<Json<Changed>, ApiError> {
-    let (which, engine) = (selected(&state, request).await?, state.engine.clone());
-    let redriven = durable_off_loop(move |done| engine.redrive(target.subscription(), &which, done)).await?;
-    let Redriven { count, without_ttl } = redriven;
+    let which = selected(&state, request).await?;
+    let Redriven { count, without_ttl } = state.backend.redrive(target.subscription(), which).await?;
     Ok(Json(Changed { count, ttl_removed: Some(without_ttl) }))
 }
 
 /// `POST …/dead-letters/delete`.
 async fn delete(State(state): State<ApiState>, target: Target, request: Request) -> Result<Json<Changed>, ApiError> {
-    let (which, engine) = (selected(&state, request).await?, state.engine.clone());
-    let count = durable_off_loop(move |done| engine.delete_dead(target.subscription(), &which, done)).await?;
+    let which = selected(&state, request).await?;
+    let count = state.backend.delete_dead(target.subscription(), which).await?;
     Ok(Json(Changed { count, ttl_removed: None }))
 }

@@ -1,7 +1,6 @@
 //! Why the queue-bridge does not start, or had to stop.
 
 use basics::ErrorClass;
-use std::io;
 
 /// Why the queue-bridge does not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -9,20 +8,12 @@ pub enum QueueBridgeError {
     /// A listener cannot be bound.
     #[error(transparent)]
     Listen(#[from] service::BindError),
-    /// Another process uses its directory.
+    /// The embedded queue cannot be opened.
     #[error(transparent)]
-    Locked(#[from] service::DataLockError),
-    /// The stored data cannot be opened.
-    #[error("cannot open the queue")]
-    Open(#[from] queue_engine::QueueError),
-    /// A thread cannot be started.
-    #[error("cannot start the thread {name:?}")]
-    Thread {
-        /// Its name.
-        name: &'static str,
-        /// The operating system's error.
-        source: io::Error,
-    },
+    Embedded(#[from] queue_embedded::OpenError),
+    /// The client of the broker cannot be set up.
+    #[error("cannot use queue.backend: {0}")]
+    Backend(String),
 }
 
 impl QueueBridgeError {
@@ -30,9 +21,8 @@ impl QueueBridgeError {
     pub fn class(&self) -> ErrorClass {
         match self {
             QueueBridgeError::Listen(error) => error.class(),
-            QueueBridgeError::Locked(error) => error.class(),
-            QueueBridgeError::Open(error) => error.class(),
-            QueueBridgeError::Thread { .. } => ErrorClass::Unavailable,
+            QueueBridgeError::Embedded(error) => error.class(),
+            QueueBridgeError::Backend(_) => ErrorClass::Invalid,
         }
     }
 }

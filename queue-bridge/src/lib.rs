@@ -1,20 +1,20 @@
 //! The queue-bridge: one address for the messages of every service.
 //!
-//! The queue itself is `queue-engine`. Here are its HTTP API, the threads it needs, and what operators see of it.
+//! A `queue_backend::QueueBackend` holds the messages. Here are the HTTP API, webhooks, the calls between replicas, and what
+//! operators see.
 //!
 //! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
 
 mod api_error;
 pub mod api_types;
 mod app;
+mod backends;
 mod body;
 mod bounded_json;
 mod broker_routes;
-pub mod capabilities;
 mod cloud_events;
 mod config;
 mod dead_letters;
-mod durable;
 mod error;
 mod lifecycle;
 mod limits;
@@ -24,17 +24,13 @@ mod outage;
 mod publish;
 mod pull;
 mod push;
-mod rabbitmq;
+mod replicas;
 mod responses;
 mod routes;
 mod settle;
 mod subscriptions;
 mod tenant_shares;
-mod threads;
 mod topics;
-mod trace_headers;
-mod traces;
-mod waiters;
 mod webhook;
 mod webhook_address;
 mod webhook_clients;

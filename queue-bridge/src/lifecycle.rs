@@ -1,31 +1,22 @@
 //! Starts and stops the queue-bridge.
 //!
-//! Start: bind the port, recover the data on disk, start the threads, serve. Stop: complete waiting pulls, then stop the
-//! listener, maintenance and the log.
+//! Start: bind the ports, open the backend, serve. Stop: complete waiting pulls, then stop the listeners and the backend.
 
 use crate::app::{self, HttpApp, Pages};
+use crate::backends::Backends;
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
-use crate::metrics::{self, BrokerCounts, PushCounts};
+use crate::metrics::{self, PushCounts};
 use crate::push::Pusher;
-use crate::rabbitmq::RabbitMq;
-use crate::rabbitmq::status::BrokerRoutes;
-use crate::routes::{Api, ApiState};
+use crate::replicas::{Forwarder, ReplicaListener};
+use crate::routes::{Api, ApiState, Waiters};
 use crate::tenant_shares::TenantShares;
-use crate::threads::Threads;
-use crate::traces::Traces;
-use crate::waiters::Waiters;
-use queue_engine::OpenReport;
-use service::{
-    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, MaintenanceLock,
-    RequestMetrics, bind,
-};
+use queue_backend::traces::Traces;
+use queue_rabbitmq::routes::{BrokerRoutes, RouteEnvironment};
+use service::{AccessControl, BindRequest, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, bind};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// Its directory in the data directory of the process, with a lock of its own.
-const FOLDER: &str = "queue";
 
 /// Where it listens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,9 +30,9 @@ pub struct Addresses {
 pub struct Prepared {
     http: Listener,
     state: ApiState,
-    threads: Threads,
+    backends: Backends,
+    for_replicas: Option<ReplicaListener>,
     environment: Environment,
-    lock: DataLock,
 }
 
 /// A running queue-bridge. It is ended by [`QueueBridge::stop`].
@@ -49,13 +40,12 @@ pub struct Prepared {
 pub struct QueueBridge {
     listeners: ListenerGroup,
     waiters: Arc<Waiters>,
-    threads: Threads,
+    backends: Backends,
     addresses: Addresses,
-    _lock: DataLock,
 }
 
 impl QueueBridge {
-    /// Binds the port, opens the data on disk and starts the threads. Must be called inside a runtime.
+    /// Binds the ports and opens the backend; a broker is connected to in the background. Must be called inside a runtime.
     ///
     /// # Errors
     /// When any of these fails; nothing is left running.
@@ -63,34 +53,24 @@ impl QueueBridge {
         let has_credentials = environment.auth.is_configured();
         let tls = environment.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let dir = environment.data_dir.join(FOLDER);
-        let (lock, maintenance) = (DataLock::take(&dir)?, MaintenanceLock::open(&dir)?);
-        let waiters = Arc::new(Waiters::new());
-        let woken = waiters.clone();
-        let settings = config.engine(&dir, environment.budget.limit_bytes());
-        let engine_environment = queue_engine::EngineEnvironment {
-            disk: environment.disk.clone(),
-            clock: environment.clock.clone(),
-            budget: environment.budget.clone(),
-            salt_seed: environment.salt_seed,
-            run_id: service::clock::random_u64(),
-            on_ready: Box::new(move |subscription| woken.wake(subscription)),
-        };
-        let no_backup = maintenance.hold();
-        let queue_engine::Opened { engine, wal_writer, segment_preparer, report } =
-            queue_engine::open(settings, engine_environment)?;
-        drop(no_backup);
-        say_opened(&report);
-        let threads =
-            Threads::start(engine.clone(), wal_writer, segment_preparer, environment.health.clone(), maintenance)?;
+        let (backends, for_replicas) = Backends::open(config, http.address(), &environment)?;
         let (clock, budget) = (environment.clock.clone(), environment.budget.clone());
-        let allows_private_webhooks = config.webhooks.allow_private;
-        let traces = Arc::new(Traces::new(clock.clone()));
-        let broker_routes = Arc::new(BrokerRoutes::new(&config.rabbitmq));
         // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
         let shares = Arc::new(TenantShares::new(&budget, environment.server.settings.connections_max));
-        let state = ApiState { engine, waiters, clock, budget, traces, broker_routes, shares, allows_private_webhooks };
-        Ok(Prepared { http, state, threads, environment, lock })
+        let forwarder = || Forwarder::new(backends.serving.clone(), shares.clone(), &environment.registry);
+        let state = ApiState {
+            backend: backends.serving.clone(),
+            spool: backends.spool.clone(),
+            forwarder: for_replicas.is_some().then(|| Arc::new(forwarder())),
+            waiters: Arc::new(Waiters::new()),
+            traces: Arc::new(Traces::new(clock.clone())),
+            broker_routes: Arc::new(BrokerRoutes::new(&config.rabbitmq)),
+            allows_private_webhooks: config.webhooks.allow_private,
+            clock,
+            budget,
+            shares,
+        };
+        Ok(Prepared { http, state, backends, for_replicas, environment })
     }
 
     /// Where it listens, with the real ports.
@@ -104,11 +84,11 @@ impl QueueBridge {
     }
 
     /// Stops, and returns the names of tasks that missed the deadline. They lose nothing: acknowledged data is in the
-    /// log.
+    /// log, or at the broker.
     pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
         self.waiters.stop.request();
         let mut late = self.listeners.stop(deadline / 2).await;
-        late.extend(self.threads.stop(deadline / 2).await);
+        late.extend(self.backends.stop(deadline / 2).await);
         late
     }
 }
@@ -131,32 +111,28 @@ impl Prepared {
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
-        let Prepared { http, state, threads, environment, lock } = self;
+        let Prepared { http, state, backends, for_replicas, environment } = self;
         let Environment { guard, auth, health, registry, server, .. } = environment;
         let waiters = state.waiters.clone();
-        metrics::show(&registry, state.engine.clone(), waiters.clone(), state.clock.clone());
+        metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
         let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());
-        let rabbitmq = RabbitMq { state: state.clone(), counts: BrokerCounts::new(&registry) };
-        listeners.spawn("routes to RabbitMQ", |_| rabbitmq.run());
-        let app = HttpApp(Arc::new(Pages { api: Api::new(state), health, registry, metrics }));
+        if let Some(queue) = backends.embedded.clone() {
+            let (routes, traces, clock) = (state.broker_routes.clone(), state.traces.clone(), state.clock.clone());
+            let (memory, stop) = (state.budget.clone(), waiters.stop.clone());
+            let routes = RouteEnvironment { queue, routes, traces, clock, memory, stop };
+            listeners
+                .spawn("routes to RabbitMQ", |_| queue_rabbitmq::routes::run(routes, metrics::of_routes(&registry)));
+        }
+        let api = Api::new(state);
+        if let Some(listener) = for_replicas {
+            listener.serve(&listeners, server.clone(), api.clone());
+        }
+        let app = HttpApp(Arc::new(Pages { api, health, registry, metrics }));
         listeners.serve("listener of queue-bridge", http, server, front, app);
-        QueueBridge { listeners, waiters, threads, addresses, _lock: lock }
-    }
-}
-
-fn say_opened(report: &OpenReport) {
-    let OpenReport { recovery, entries, lost_entries, damaged_parts } = report;
-    if *entries > 0 {
-        tracing::info!(entries, live_bytes = recovery.live_bytes, "queue read back");
-    }
-    if *lost_entries > 0 {
-        tracing::error!(lost_entries, "the write-ahead log of the queue is damaged, acknowledged entries are lost");
-    }
-    for part in damaged_parts {
-        tracing::error!(part = part.as_str(), "a part of the queue is missing or truncated; its messages are skipped");
+        QueueBridge { listeners, waiters, backends, addresses }
     }
 }

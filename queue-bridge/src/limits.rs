@@ -1,6 +1,7 @@
 //! Limits of the API, and what happens at each of them.
 
 use basics::{KIB, MIB};
+pub(crate) use queue_backend::limits::{INLINE_BYTES_MAX, PULL_BYTES_MAX, WAIT_MAX};
 use std::time::Duration;
 
 /// Largest request body: the engine's publish limit plus the overhead of JSON and base64. A larger one is refused.
@@ -11,19 +12,8 @@ pub(crate) const SETTLE_BYTES_MAX: u64 = 16 * MIB;
 pub(crate) const SETTINGS_BYTES_MAX: u64 = 160 * KIB;
 /// Longest error message. It may quote the request, so the rest is cut.
 pub(crate) const ERROR_BYTES_MAX: usize = 1024;
-/// Requests and responses up to this length are processed on the event loop, in well under a millisecond. Longer ones use
-/// a blocking thread.
-pub(crate) const INLINE_BYTES_MAX: u64 = 64 * KIB;
-/// Receipts per request that are settled on the event loop. More use a blocking thread.
-pub(crate) const INLINE_RECEIPTS_MAX: usize = 200;
-/// Longest wait of a pull. A longer one is cut to this.
-pub(crate) const WAIT_MAX: Duration = Duration::from_secs(30);
 /// Default number of messages per pull.
 pub(crate) const PULL_MESSAGES: usize = 10;
-/// Bytes of the messages of one pull; one message is always handed out.
-pub(crate) const PULL_BYTES_MAX: u64 = 16 * MIB;
-/// Messages of sampled traces that are tracked at once while consumers hold them. Further ones get no consumer span.
-pub(crate) const TRACED_WORK_MAX: usize = 10_000;
 /// Pulls that may wait at once. Further ones get an empty response immediately.
 pub(crate) const WAITING_PULLS_MAX: usize = 10_000;
 /// Receipts of one request.
@@ -40,8 +30,6 @@ pub(crate) const PAGES_AT_ONCE: usize = 4;
 pub(crate) const PAGES_PER_TENANT: usize = 2;
 /// Concurrent DNS lookups of webhook hosts. Further ones wait: an unresponsive DNS server blocks one thread per lookup.
 pub(crate) const LOOKUPS_AT_ONCE: usize = 16;
-/// How long the disk may take to make an operation durable, before its outcome is called unknown.
-pub(crate) const DURABLE_DEADLINE: Duration = Duration::from_secs(30);
 /// Different messages that fail in a row before the webhook counts as failing. Further failures cost no attempts.
 pub(crate) const OUTAGE_MESSAGES: usize = 5;
 /// Different messages that fail in a row before the webhook gets only one round of requests a second.
@@ -52,3 +40,7 @@ pub(crate) const OUTAGE_DELAY_MAX: Duration = Duration::from_secs(300);
 /// Failed messages that are remembered for one webhook. At the limit all are forgotten, and their next failure counts as
 /// their first.
 pub(crate) const FAILING_MESSAGES_MAX: usize = 10_000;
+/// How long a request waits for a subscription whose owner does not respond to get a new one. It then fails with a retry hint.
+pub(crate) const FAILOVER_DEADLINE: Duration = Duration::from_secs(12);
+/// Subscriptions of a list whose owners are asked for their counts at once.
+pub(crate) const OWNERS_ASKED_AT_ONCE: usize = 8;

@@ -3,12 +3,12 @@
 //! A JSON payload appears in `data` byte for byte, so that numbers keep their digits. Other text appears there as a
 //! string, and everything else in `data_base64`. Payloads are written in place, without a copy.
 
-use crate::rabbitmq::properties::value_json;
-use crate::trace_headers::trace_name;
 use base64::Engine as _;
 use base64::display::Base64Display;
 use base64::engine::general_purpose::STANDARD;
+use queue_backend::trace_headers::trace_name;
 use queue_engine::{HeaderValue, Message};
+use queue_rabbitmq::properties::value_json;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::ser::{Serialize, SerializeMap, Serializer};
@@ -27,7 +27,7 @@ pub(crate) struct MessageBody<M>(pub(crate) M);
 pub struct MessageFields {
     /// The publisher's idempotency key or CloudEvent id, or else a UUID.
     pub id: String,
-    /// The message's position in the topic.
+    /// The message's position in the topic. With a broker, about the microseconds since 1970.
     pub sequence: u64,
     #[schemars(extend("format" = "date-time"))]
     pub published_at: String,
@@ -36,8 +36,8 @@ pub struct MessageFields {
     /// Messages with the same key are in flight one at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,
-    /// `traceparent`, CloudEvents attributes as `ce-…`, and the publisher's own headers. An AMQP value that is not text is an
-    /// object with `amqp_type`, `base64` and, if JSON can express it, `value`.
+    /// `traceparent`, CloudEvents attributes as `ce-…`, and the publisher's own headers. A value that is not text is an
+    /// object with `base64`. From AMQP it also has `amqp_type` and, if JSON can express it, `value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub headers: Option<Map<String, Value>>,
     /// The payload: JSON as it was sent, or text.
@@ -109,6 +109,7 @@ impl<M: Borrow<Message>> Serialize for MessageBody<M> {
 fn header_json(value: HeaderValue) -> Value {
     match value {
         HeaderValue::Text(text) => Value::String(text),
+        HeaderValue::Bytes(bytes) => json!({ "base64": STANDARD.encode(bytes) }),
         HeaderValue::Amqp { tag, bytes } => {
             let mut shown = json!({ "amqp_type": char::from(tag).to_string(), "base64": STANDARD.encode(&bytes) });
             if let Some(value) = value_json(HeaderValue::Amqp { tag, bytes }) {

@@ -1,10 +1,13 @@
 //! What the queue-bridge shows at `/metrics`, in one list. docs/reference/metrics.md is written from it.
 //!
-//! The engine counts anyway; its counts are read on each scrape.
+//! The backend counts anyway; its counts are read on each scrape.
 
-use crate::waiters::Waiters;
+use crate::backends::Backends;
+use crate::routes::Waiters;
 use basics::{Clock, Timestamp};
-use queue_engine::{Engine, SubscriptionView, TopicView};
+use queue_backend::Capability;
+use queue_engine::{SubscriptionView, TopicView};
+use queue_rabbitmq::routes::RouteMetrics;
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use std::sync::Arc;
@@ -58,6 +61,18 @@ pub enum Metric {
     BrokerLoopedMessages,
     /// RabbitMQ: whether a route is open.
     BrokerConnected,
+    /// Broker: whether it is reachable.
+    BackendConnected,
+    /// Broker: replicas that run.
+    Replicas,
+    /// Broker: requests that went to another replica.
+    ForwardedRequests,
+    /// Broker: messages in the delay ladder.
+    DelayedMessages,
+    /// Spool: messages that wait for the broker.
+    SpooledMessages,
+    /// Spool: messages that the broker has refused.
+    SpoolRefusedMessages,
     /// Pulls that wait.
     WaitingPulls,
     /// Log: space used.
@@ -72,7 +87,7 @@ pub enum Metric {
 
 impl Metric {
     /// All of them, in the order of the metrics reference.
-    pub const ALL: [Metric; 28] = [
+    pub const ALL: [Metric; 34] = [
         Metric::PublishedMessages,
         Metric::DuplicateMessages,
         Metric::RefusedPublishes,
@@ -96,6 +111,12 @@ impl Metric {
         Metric::BrokerExpiredMessages,
         Metric::BrokerLoopedMessages,
         Metric::BrokerConnected,
+        Metric::BackendConnected,
+        Metric::Replicas,
+        Metric::ForwardedRequests,
+        Metric::DelayedMessages,
+        Metric::SpooledMessages,
+        Metric::SpoolRefusedMessages,
         Metric::WaitingPulls,
         Metric::WalUsedBytes,
         Metric::WalLimitBytes,
@@ -126,13 +147,20 @@ impl Metric {
             Metric::ExpiredDeadLetters => {
                 MetricDef::counter(name, help, &["tenant", "topic", "subscription", "reason"])
             }
-            Metric::Pushes => MetricDef::counter(name, help, &["outcome"]),
+            Metric::Pushes | Metric::ForwardedRequests => MetricDef::counter(name, help, &["outcome"]),
             Metric::BrokerMessages
             | Metric::BrokerRefusedMessages
             | Metric::BrokerExpiredMessages
             | Metric::BrokerLoopedMessages => MetricDef::counter(name, help, &["route"]),
             Metric::BrokerConnected | Metric::BrokerParkedMessages => MetricDef::gauge(name, help, &["route"]),
-            Metric::WaitingPulls | Metric::WalUsedBytes | Metric::WalLimitBytes => MetricDef::gauge(name, help, &[]),
+            Metric::BackendConnected
+            | Metric::Replicas
+            | Metric::DelayedMessages
+            | Metric::SpooledMessages
+            | Metric::SpoolRefusedMessages
+            | Metric::WaitingPulls
+            | Metric::WalUsedBytes
+            | Metric::WalLimitBytes => MetricDef::gauge(name, help, &[]),
             Metric::WalSyncs | Metric::WalFailures => MetricDef::counter(name, help, &[]),
         }
     }
@@ -207,6 +235,27 @@ impl Metric {
                 "Messages that RabbitMQ returned to the topic that forwarded them. They are not stored again.",
             ),
             Metric::BrokerConnected => ("outrigger_queue_broker_connected", "1 if the RabbitMQ route is up."),
+            Metric::BackendConnected => {
+                ("outrigger_queue_backend_connected", "1 if this replica reaches the broker of queue.backend.url.")
+            }
+            Metric::Replicas => {
+                ("outrigger_queue_replicas", "Replicas of the queue-bridge that this one knows, with itself.")
+            }
+            Metric::ForwardedRequests => (
+                "outrigger_queue_forwarded_requests_total",
+                "Requests passed on to the replica that owns their subscription, by outcome: answered or failed.",
+            ),
+            Metric::DelayedMessages => (
+                "outrigger_queue_delayed_messages",
+                "Delayed messages and retries that wait at the broker. Sum it over the replicas.",
+            ),
+            Metric::SpooledMessages => {
+                ("outrigger_queue_spooled_messages", "Messages in the spool that the broker does not have yet.")
+            }
+            Metric::SpoolRefusedMessages => (
+                "outrigger_queue_spool_refused_messages",
+                "Messages in the spool that the broker refuses. They are tried again at the next start.",
+            ),
             Metric::WaitingPulls => ("outrigger_queue_waiting_pulls", "Pull requests waiting for messages."),
             Metric::WalUsedBytes => {
                 ("outrigger_queue_wal_used_bytes", "Disk space of the live segments of the queue's write-ahead log.")
@@ -237,58 +286,49 @@ impl PushCounts {
     }
 }
 
-/// Counts what routes to RabbitMQ move, and shows which are open.
-#[derive(Clone)]
-pub(crate) struct BrokerCounts(Registry);
-
-impl BrokerCounts {
-    pub(crate) fn new(registry: &Registry) -> BrokerCounts {
-        BrokerCounts(registry.clone())
-    }
-
-    pub(crate) fn moved(&self, route: &str, count: u64) {
-        self.0.counter(&Metric::BrokerMessages.def(), &[route]).add(count);
-    }
-
-    pub(crate) fn refused(&self, route: &str, count: u64) {
-        self.0.counter(&Metric::BrokerRefusedMessages.def(), &[route]).add(count);
-    }
-
-    pub(crate) fn parked(&self, route: &str, count: u64) {
-        self.0
-            .gauge(&Metric::BrokerParkedMessages.def(), &[route])
-            .set(u32::try_from(count).unwrap_or(u32::MAX).into());
-    }
-
-    pub(crate) fn expired(&self, route: &str, count: u64) {
-        self.0.counter(&Metric::BrokerExpiredMessages.def(), &[route]).add(count);
-    }
-
-    pub(crate) fn looped(&self, route: &str, count: u64) {
-        self.0.counter(&Metric::BrokerLoopedMessages.def(), &[route]).add(count);
-    }
-
-    pub(crate) fn connected(&self, route: &str, is_connected: bool) {
-        self.0.gauge(&Metric::BrokerConnected.def(), &[route]).set(f64::from(u8::from(is_connected)));
+/// The metrics of imports and exports.
+pub(crate) fn of_routes(registry: &Registry) -> RouteMetrics {
+    RouteMetrics {
+        registry: registry.clone(),
+        moved: Metric::BrokerMessages.def(),
+        refused: Metric::BrokerRefusedMessages.def(),
+        looped: Metric::BrokerLoopedMessages.def(),
+        expired: Metric::BrokerExpiredMessages.def(),
+        parked: Metric::BrokerParkedMessages.def(),
+        connected: Metric::BrokerConnected.def(),
     }
 }
 
-/// Shows what the engine counts.
-pub(crate) fn show(registry: &Registry, engine: Engine, waiters: Arc<Waiters>, clock: Arc<dyn Clock>) {
+/// Shows what the backends count.
+pub(crate) fn show(registry: &Registry, backends: Backends, waiters: Arc<Waiters>, clock: Arc<dyn Clock>) {
     registry.source(move |samples| {
         let now = clock.now();
-        for topic in engine.topics(None) {
+        for topic in backends.serving.snapshot() {
             show_topic(samples, &topic);
+            if backends.serving.kind().supports(Capability::TopicSettings) {
+                samples.count(&Metric::StoredBytes.def(), &[topic.tenant.as_str(), topic.name.as_str()], topic.bytes);
+            }
             for subscription in &topic.subscriptions {
                 show_subscription(samples, &topic, subscription, now);
             }
         }
-        let log = engine.log_stats();
-        samples.count(&Metric::WaitingPulls.def(), &[], waiters.count() as u64);
-        samples.count(&Metric::WalUsedBytes.def(), &[], log.used_bytes);
-        samples.count(&Metric::WalLimitBytes.def(), &[], log.limit_bytes);
-        samples.count(&Metric::WalSyncs.def(), &[], log.syncs);
-        samples.count(&Metric::WalFailures.def(), &[], log.failures);
+        let mut show = |metric: Metric, value| samples.count(&metric.def(), &[], value);
+        show(Metric::WaitingPulls, waiters.count() as u64);
+        if let Some(broker) = &backends.broker {
+            show(Metric::BackendConnected, broker.is_connected().into());
+            show(Metric::Replicas, broker.replica_count() as u64);
+            show(Metric::DelayedMessages, broker.delayed_count());
+        }
+        if let Some((waiting, refused)) = backends.spool.as_ref().map(|spool| spool.waiting_and_refused()) {
+            show(Metric::SpooledMessages, waiting);
+            show(Metric::SpoolRefusedMessages, refused);
+        }
+        if let Some(log) = backends.embedded.as_ref().map(|embedded| embedded.engine().log_stats()) {
+            show(Metric::WalUsedBytes, log.used_bytes);
+            show(Metric::WalLimitBytes, log.limit_bytes);
+            show(Metric::WalSyncs, log.syncs);
+            show(Metric::WalFailures, log.failures);
+        }
     });
 }
 
@@ -300,7 +340,6 @@ fn show_topic(samples: &mut Samples, topic: &TopicView) {
         (Metric::RefusedPublishes, topic.counts.refused),
         (Metric::DroppedMessages, topic.counts.dropped),
         (Metric::DamagedMessages, topic.counts.damaged),
-        (Metric::StoredBytes, topic.bytes),
     ] {
         samples.count(&metric.def(), &labels, value);
     }

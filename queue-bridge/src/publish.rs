@@ -4,34 +4,33 @@ use crate::api_error::ApiError;
 use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
-use crate::durable::{blocking, wait_for};
-use crate::limits::{BODY_BYTES_MAX, INLINE_BYTES_MAX};
+use crate::limits::BODY_BYTES_MAX;
 use crate::message_json::is_json;
 use crate::responses::{off_loop, unwritable};
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, boxed, on_topic};
-use crate::trace_headers::{TRACE_HEADERS, trace_name};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use basics::{TenantName, Timestamp, ignore_error};
+use basics::Timestamp;
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode, header};
+use queue_backend::trace_headers::{TRACE_HEADERS, trace_name};
+use queue_backend::{Verdicts, new_id};
 use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
-use queue_engine::{HeaderValue, Name, NewMessage, Published, Verdicts, When};
+use queue_engine::{HeaderValue, NewMessage, Published, When};
+use queue_rabbitmq::properties::ROUTING_KEY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use service::api_error::ErrorDetails;
-use service::clock::random_u64;
 use service::config::ConfigDuration;
 use service::openapi::JSON;
 use service::{Body, ResponseBody, full};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::oneshot;
 
 /// The path of a publish, below its topic.
 pub(crate) const PATH: &str = "/messages";
@@ -51,11 +50,11 @@ const SCANNED_HEADERS_MAX: usize = 12;
 #[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
 pub struct Stored {
     pub id: String,
-    /// The message's position in the topic.
+    /// The message's position in the topic. With a broker, about the microseconds since 1970.
     pub sequence: u64,
     /// Whether a message with the same idempotency key was already stored.
     pub duplicate: bool,
-    /// True if the message is held because RabbitMQ is unreachable; absent otherwise.
+    /// True if the message is in the spool, and the broker does not have it yet; absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub spooled: bool,
 }
@@ -90,9 +89,11 @@ enum PublishContent {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_topic(Method::POST, PATH, "Publish a message")
+        .named("messages", "publish_message")
         .description("The body is the payload. With `ce-…` headers it is a CloudEvent in binary form.")
         .header("idempotency-key", "A second message with this key within ten minutes is a duplicate.")
         .header("outrigger-ordering-key", "Messages with the same key are in flight one at a time.")
+        .header("outrigger-routing-key", "RabbitMQ's routing key. Consumers get it as the header `amqp-routing-key`.")
         .header("outrigger-delay", "Delays delivery by this duration, such as `30s`.")
         .header("outrigger-deliver-at", "The earliest delivery time, in RFC 3339 format.")
         .header("outrigger-ttl", "Time to live once the message is due, such as `1h`.")
@@ -103,7 +104,10 @@ pub(crate) fn declare(routes: &mut Routes) {
         .body_as::<Vec<Map<String, Value>>>("application/cloudevents-batch+json")
         .body_example(r#"{"order": 1017}"#)
         .json::<Stored>(201, "The message is stored durably.")
-        .json::<Stored>(202, "The message is stored durably, and will be forwarded once RabbitMQ is reachable.")
+        .json::<Stored>(
+            202,
+            "With `queue.backend.spool`: the message is on the local disk, and goes to the broker next.",
+        )
         .json::<RepeatedOrBatch>(
             200,
             "The message is a duplicate. For a batch of CloudEvents, the result of each event.",
@@ -111,6 +115,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), routed_one);
 
     let operation = on_topic(Method::POST, "/messages/batch", "Publish a batch of messages")
+        .named("messages", "publish_batch")
         .body::<Batch<'_>>()
         .body_example(r#"{"messages": [{"data": {"order": 1018}}, {"data": "plain", "content_type": "text/plain"}]}"#)
         .json::<Outcomes>(200, "Each message is stored or refused on its own.");
@@ -144,9 +149,9 @@ pub(crate) async fn one(
         }
         PublishContent::One(message) => message,
     };
-    let verdict = publish_durably(state, &target.tenant, &target.topic, message.clone()).await?.pop();
+    let verdict = publish_durably(state, &target, message.clone()).await?.pop();
     let Published { sequence, is_duplicate } = verdict.ok_or_else(|| ApiError::invalid("no message was sent"))??;
-    let spooled = state.broker_routes.is_spooling(&target.tenant, &target.topic);
+    let spooled = state.spool.is_some();
     let status = match (is_duplicate, spooled) {
         (true, _) => StatusCode::OK,
         (false, true) => StatusCode::ACCEPTED,
@@ -259,6 +264,7 @@ fn add_options(message: &mut NewMessage, headers: &HeaderMap, now: Timestamp) ->
     }
     let at = header_text(headers, "outrigger-deliver-at")?;
     let options = Options {
+        routing_key: header_text(headers, "outrigger-routing-key")?,
         delay: duration("outrigger-delay")?,
         deliver_at: at.map(|text| time("outrigger-deliver-at", &text)).transpose()?,
         ttl: duration("outrigger-ttl")?,
@@ -266,8 +272,9 @@ fn add_options(message: &mut NewMessage, headers: &HeaderMap, now: Timestamp) ->
     options.apply(message, now)
 }
 
-/// When a message is to be handed out.
+/// Where and when a message is to be handed out.
 struct Options {
+    routing_key: Option<String>,
     delay: Option<Duration>,
     deliver_at: Option<Timestamp>,
     ttl: Option<Duration>,
@@ -284,6 +291,10 @@ impl Options {
             (None, Some(at)) => (Some(When::At(at)), self.ttl.map(|ttl| When::At(at.max(now).saturating_add(ttl)))),
             (None, None) => (None, self.ttl.map(When::In)),
         };
+        if let Some(key) = self.routing_key {
+            message.headers.retain(|(name, _)| name != ROUTING_KEY);
+            message.headers.push((ROUTING_KEY.to_owned(), HeaderValue::Text(key)));
+        }
         message.not_before = not_before;
         message.expires_at = expires_at.or(message.expires_at);
         if message.id.is_empty() {
@@ -309,21 +320,6 @@ fn header_text(headers: &HeaderMap, name: &str) -> Result<Option<String>, ApiErr
     text.map(|text| Some(text.to_owned())).map_err(|_| ApiError::invalid(format!("the header {name} is not UTF-8")))
 }
 
-/// A version 7 UUID: a timestamp followed by random bits.
-pub(crate) fn new_id(now: Timestamp) -> String {
-    let millis = now.0.max(0).unsigned_abs() / 1_000_000;
-    let (version, variant) = (0x7000 | (random_u64() & 0x0fff), (1 << 63) | (random_u64() >> 2));
-    let bits = (u128::from((millis << 16) | version) << 64) | u128::from(variant);
-    let mut id = String::with_capacity(36);
-    for (index, byte) in bits.to_be_bytes().into_iter().enumerate() {
-        if matches!(index, 4 | 6 | 8 | 10) {
-            id.push('-');
-        }
-        id.extend([byte >> 4, byte & 15].map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])));
-    }
-    id
-}
-
 // The payloads borrow from the request.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -340,6 +336,8 @@ struct BatchMessage<'b> {
     idempotency_key: Option<String>,
     /// Messages with the same key are in flight one at a time.
     ordering_key: Option<String>,
+    /// RabbitMQ's routing key. Consumers get it as the header `amqp-routing-key`.
+    routing_key: Option<String>,
     /// The media type of the payload.
     content_type: Option<String>,
     // Parsed after the messages before it have been charged.
@@ -401,6 +399,7 @@ impl BatchMessage<'_> {
             expires_at: None,
         };
         let options = Options {
+            routing_key: self.routing_key,
             delay: self.delay_ms.map(Duration::from_millis),
             deliver_at: self.deliver_at.map(|text| time("deliver_at", &text)).transpose()?,
             ttl: self.ttl_ms.map(Duration::from_millis),
@@ -438,8 +437,8 @@ async fn publish_many(
     let now = state.clock.now();
     messages.iter_mut().filter(|message| message.id.is_empty()).for_each(|message| message.id = new_id(now));
     let ids: Vec<String> = messages.iter().map(|message| message.id.clone()).collect();
-    let verdicts = publish_durably(state, &target.tenant, &target.topic, messages.into()).await?;
-    let spooled = state.broker_routes.is_spooling(&target.tenant, &target.topic);
+    let verdicts = publish_durably(state, target, messages.into()).await?;
+    let spooled = state.spool.is_some();
     let results = ids.into_iter().zip(verdicts).map(|(id, verdict)| match verdict {
         Ok(Published { sequence, is_duplicate }) => {
             Outcome::Stored(Stored { id, sequence, duplicate: is_duplicate, spooled })
@@ -450,25 +449,12 @@ async fn publish_many(
 }
 
 /// Publishes, and waits until the messages are durable.
-pub(crate) async fn publish_durably(
-    state: &ApiState,
-    tenant: &TenantName,
-    topic: &Name,
-    messages: Arc<[NewMessage]>,
-) -> Result<Verdicts, ApiError> {
-    let (sender, receiver) = oneshot::channel();
-    let done = move |outcome| {
-        ignore_error(sender.send(outcome).map_err(|_| "gone"), "the publisher has gone; what is stored stays stored");
+async fn publish_durably(state: &ApiState, target: &Target, messages: Arc<[NewMessage]>) -> Result<Verdicts, ApiError> {
+    let (Target { tenant, topic, .. }, began) = (target, state.clock.now());
+    let verdicts = match &state.spool {
+        Some(spool) => Box::pin(spool.publish(tenant, topic, &messages)).await?,
+        None => state.backend.publish(tenant, topic, messages.clone()).await?,
     };
-    let began = state.clock.now();
-    let bytes: u64 = messages.iter().map(|message| message.payload.len() as u64 + overhead_bytes(message)).sum();
-    if bytes <= INLINE_BYTES_MAX {
-        state.engine.publish(tenant, topic, &messages, Box::new(done))?;
-    } else {
-        let (engine, of, published) = (state.engine.clone(), (tenant.clone(), topic.clone()), messages.clone());
-        blocking(move || engine.publish(&of.0, &of.1, &published, Box::new(done))).await?;
-    }
-    let verdicts = wait_for(receiver).await?;
     state.traces.published((tenant, topic), &messages, &verdicts, began);
     Ok(verdicts)
 }

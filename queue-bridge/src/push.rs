@@ -8,16 +8,12 @@
 //! Start at [`Pusher::run`].
 
 use crate::cloud_events::{encoded, event_attributes, to_structured};
-use crate::durable::{blocking, durable};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
 use crate::outage::OutageDetector;
-use crate::pull::{PullOutcome, pull_now};
 use crate::responses::off_loop;
 use crate::routes::ApiState;
 use crate::tenant_shares::TenantShare;
-use crate::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
-use crate::traces::{DeliveryStep, Work};
 use crate::webhook::{Webhook, WebhookFormat, may_lead_to};
 use crate::webhook_address::GuardedResolver;
 use crate::webhook_clients::{WebhookClients, WebhookError};
@@ -26,11 +22,15 @@ use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full};
 use parking_lot::{Mutex, MutexGuard};
-use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, NotedSubscription, PullRequest};
+use queue_backend::PullOutcome;
+use queue_backend::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
+use queue_backend::traces::{DeliveryStep, Work};
+use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, PullRequest, SubscriptionId};
 use service::http_client::Incoming;
 use service::telemetry::TraceContext;
 use service::{BodyLimits, Shutdown};
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -68,7 +68,7 @@ struct Push {
     client: Arc<WebhookClients>,
     share: Arc<TenantShare>,
     counts: PushCounts,
-    target: NotedSubscription,
+    target: SubscriptionId,
     webhook: Webhook,
     /// Nothing is sent until this pause ends.
     pause: Mutex<Pause>,
@@ -88,32 +88,29 @@ impl Pusher {
         Pusher { state, client, counts }
     }
 
-    /// Keeps one task for each subscription with a webhook, until shutdown.
+    /// Keeps one task for each subscription with a webhook that this replica owns, until shutdown.
     pub(crate) async fn run(self) {
         let stop = self.state.waiters.stop.clone();
         let mut tasks = JoinSet::new();
-        let mut running: HashMap<u32, (String, Shutdown)> = HashMap::new();
+        let mut running: HashMap<SubscriptionId, (String, Shutdown)> = HashMap::new();
         while !stop.is_requested() {
-            let engine = self.state.engine.clone();
-            let wanted = blocking(move || Ok(engine.noted_subscriptions())).await.unwrap_or_default();
-            let notes: HashMap<u32, &str> =
-                wanted.iter().map(|wanted| (wanted.number.0, wanted.note.as_str())).collect();
-            running.retain(|number, (note, own_stop)| {
-                let is_wanted = notes.get(number) == Some(&note.as_str());
+            let backend = self.state.backend.clone();
+            let wanted = tokio::task::spawn_blocking(move || backend.noted_subscriptions()).await;
+            let wanted: HashMap<SubscriptionId, String> = wanted.unwrap_or_default().into_iter().collect();
+            running.retain(|target, (note, own_stop)| {
+                let is_wanted = wanted.get(target) == Some(note);
                 if !is_wanted {
                     // The task waits for the responses to its in-flight requests.
                     own_stop.request();
                 }
                 is_wanted
             });
-            for target in
-                wanted.into_iter().filter(|wanted| !running.contains_key(&wanted.number.0)).collect::<Vec<_>>()
-            {
-                let Some(webhook) = Webhook::from_note(&target.note) else { continue };
-                let (number, note, own_stop) = (target.number.0, target.note.clone(), Shutdown::new());
-                let push = self.push(target, webhook);
-                tasks.spawn(push.run(own_stop.clone()));
-                running.insert(number, (note, own_stop));
+            for (target, note) in wanted {
+                let Entry::Vacant(entry) = running.entry(target) else { continue };
+                let Some(webhook) = Webhook::from_note(&note) else { continue };
+                let own_stop = Shutdown::new();
+                tasks.spawn(self.push(entry.key().clone(), webhook).run(own_stop.clone()));
+                entry.insert((note, own_stop));
             }
             while tasks.try_join_next().is_some() {}
             self.state.traces.end_leases();
@@ -127,7 +124,7 @@ impl Pusher {
         basics::ignore_error(in_time, "what is on its way is handed out again when its lease ends");
     }
 
-    fn push(&self, target: NotedSubscription, webhook: Webhook) -> Arc<Push> {
+    fn push(&self, target: SubscriptionId, webhook: Webhook) -> Arc<Push> {
         let pause = Mutex::new(Pause { until: Instant::now(), next: PAUSE_MIN });
         let (state, client, counts) = (self.state.clone(), self.client.clone(), self.counts.clone());
         let share = state.shares.of(&target.tenant);
@@ -158,7 +155,7 @@ impl Push {
     async fn run(self: Arc<Self>, own_stop: Shutdown) {
         let stop = self.state.waiters.stop.clone();
         let mut sending = JoinSet::new();
-        let (connections, wakener) = (self.share.pushes.fair_share(), self.state.waiters.of(self.target.number.0));
+        let connections = self.share.pushes.fair_share();
         let slots = Arc::new(Semaphore::new(self.webhook.concurrency));
         while !stop.is_requested() && !own_stop.is_requested() {
             // Waits for a free slot.
@@ -184,21 +181,23 @@ impl Push {
                 bytes_max: PULL_BYTES_MAX,
                 lease: Some(self.webhook.timeout() + LEASE_MARGIN),
             };
-            let wait = match pull_now(&self.state, &self.target.tenant, self.target.number, request).await {
-                Ok(PullOutcome::Found(deliveries)) => {
-                    for (delivery, (slot, place)) in deliveries.into_iter().zip(places) {
-                        sending.spawn(self.clone().deliver(delivery, slot, place));
+            let (ready, next_due) =
+                match self.state.backend.pull(self.target.as_ref(), request, &self.share.responses).await {
+                    Ok(PullOutcome::Found(deliveries)) => {
+                        for (delivery, (slot, place)) in deliveries.into_iter().zip(places) {
+                            sending.spawn(self.clone().deliver(delivery, slot, place));
+                        }
+                        continue;
                     }
-                    continue;
-                }
-                Ok(PullOutcome::Nothing(Some(due))) => due.clamp(Duration::from_millis(1), POLL_INTERVAL),
-                // After an error too: if the subscription was deleted, the pusher ends this task.
-                Ok(PullOutcome::Nothing(None)) | Err(_) => POLL_INTERVAL,
-            };
+                    Ok(PullOutcome::Nothing { ready, next_due }) => (ready, next_due),
+                    // If the subscription was deleted or has moved to another replica, the pusher ends this task.
+                    Err(_) => (Arc::default(), None),
+                };
+            let wait = next_due.map_or(POLL_INTERVAL, |due| due.clamp(Duration::from_millis(1), POLL_INTERVAL));
             drop(places);
             // A wake-up that came during the pull has been stored.
             tokio::select! {
-                () = wakener.notified() => {}
+                () = ready.notified() => {}
                 () = tokio::time::sleep(wait) => {}
                 () = stop.requested() => {}
             }
@@ -215,7 +214,7 @@ impl Push {
         let Ok(memory) = limits.reserve(bytes).await else {
             // Others need the memory for the moment.
             let release = vec![(receipt, Action::Release)];
-            let released = self.state.engine.settle(self.target.as_ref(), release, Box::new(|_| ()));
+            let released = self.state.backend.settle(self.target.as_ref(), release).await;
             basics::ignore_error(released, "the message is handed out again when its lease ends");
             return;
         };
@@ -269,12 +268,7 @@ impl Push {
         if let Some(work) = work {
             work.end(&action, ended_at);
         }
-        let settled = durable(|done| {
-            let settle =
-                |of: queue_engine::SubscriptionRef<'_>| self.state.engine.settle(of, vec![(receipt, action)], done);
-            settle(self.target.as_ref())
-        });
-        if settled.await.is_err() {
+        if self.state.backend.settle(self.target.as_ref(), vec![(receipt, action)]).await.is_err() {
             tracing::debug!("the outcome of a push could not be recorded; the message will be delivered again");
         }
     }

@@ -5,10 +5,9 @@
 //! it is settled.
 
 use crate::api_error::ApiError;
-use crate::rabbitmq::status::BrokerRoutes;
+use crate::limits::WAITING_PULLS_MAX;
+use crate::replicas::{Forwarder, Routed};
 use crate::tenant_shares::TenantShares;
-use crate::traces::Traces;
-use crate::waiters::Waiters;
 use crate::{broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
@@ -17,13 +16,19 @@ use axum::response::IntoResponse;
 use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
 use http::{Method, Request, Response};
 use http_body_util::BodyExt;
-use queue_engine::{Engine, Name, SubscriptionRef};
+use percent_encoding::percent_decode_str;
+use queue_backend::traces::Traces;
+use queue_backend::{Owner, QueueBackend};
+use queue_broker::Spool;
+use queue_engine::{Name, SubscriptionRef};
+use queue_rabbitmq::routes::BrokerRoutes;
 use serde_json::Value;
 use service::api_error::ErrorBody;
 use service::openapi::{Document, Operation};
-use service::{Body, BoxError, Caller, ResponseBody, Scope};
+use service::{Body, BoxError, Caller, ResponseBody, Scope, Shutdown};
 use std::collections::HashMap;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 use tower_service::Service;
 
 pub(crate) type Routes = service::openapi::Routes<ApiState>;
@@ -34,7 +39,7 @@ pub(crate) const READ_ERRORS: &[u16] = &[400, 404, 500, 503];
 pub(crate) const WRITE_ERRORS: &[u16] = &[400, 404, 413, 429, 500, 503, 504, 507];
 
 /// The path of a topic, without its name.
-const TOPICS: &str = "/api/v1/queue/topics/";
+pub(crate) const TOPICS: &str = "/api/v1/queue/topics/";
 
 /// Describes the names of topics and subscriptions.
 const NAME_RULE: &str = "1 to 128 letters, digits, `.`, `_` and `-`.";
@@ -42,7 +47,11 @@ const NAME_RULE: &str = "1 to 128 letters, digits, `.`, `_` and `-`.";
 /// The state of the handlers.
 #[derive(Clone)]
 pub(crate) struct ApiState {
-    pub(crate) engine: Engine,
+    pub(crate) backend: Arc<dyn QueueBackend>,
+    /// Takes the publishes in place of the backend, if spooling is on.
+    pub(crate) spool: Option<Arc<Spool>>,
+    /// Calls the other replicas; `None` with the embedded queue.
+    pub(crate) forwarder: Option<Arc<Forwarder>>,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
@@ -51,6 +60,24 @@ pub(crate) struct ApiState {
     pub(crate) shares: Arc<TenantShares>,
     /// Whether messages may be pushed to addresses of private networks.
     pub(crate) allows_private_webhooks: bool,
+}
+
+/// The pulls that wait for messages.
+pub(crate) struct Waiters {
+    pub(crate) places: Semaphore,
+    /// Ends all waiting at shutdown.
+    pub(crate) stop: Shutdown,
+}
+
+impl Waiters {
+    pub(crate) fn new() -> Waiters {
+        Waiters { places: Semaphore::new(WAITING_PULLS_MAX), stop: Shutdown::new() }
+    }
+
+    /// How many pulls wait.
+    pub(crate) fn count(&self) -> usize {
+        WAITING_PULLS_MAX - self.places.available_permits()
+    }
 }
 
 /// The API. Clones share everything.
@@ -75,6 +102,27 @@ impl Api {
                 .await
                 .unwrap_or_else(|error| boxed(error.into_response()));
         }
+        let Some((forwarder, target)) = self.state.forwarder.as_ref().zip(Target::of_subscription(&request)) else {
+            return self.respond_here(request).await;
+        };
+        match Box::pin(forwarder.route(target.subscription(), request)).await {
+            Ok(Routed::Here(request)) => self.respond_here(request).await,
+            Ok(Routed::Forwarded(response)) => response,
+            Err(error) => boxed(error.into_response()),
+        }
+    }
+
+    /// Handles a request that another replica has forwarded; `None` unless this one owns its subscription.
+    pub(crate) async fn respond_as_owner(&self, request: Request<Body>) -> Option<Response<ResponseBody>> {
+        let target = Target::of_subscription(&request).filter(|_| !self.state.waiters.stop.is_requested())?;
+        self.state.backend.started().await.ok()?;
+        match self.state.backend.owner(target.subscription()) {
+            Owner::Here => Some(self.respond_here(request).await),
+            Owner::Replica(_) => None,
+        }
+    }
+
+    async fn respond_here(&self, request: Request<Body>) -> Response<ResponseBody> {
         // A router is a service that is always ready; its clone is a few counters.
         let Ok(respond) = Box::pin(self.router.clone().call(request)).await;
         boxed(respond)
@@ -145,6 +193,16 @@ impl Target {
         let topic =
             path.strip_prefix(TOPICS)?.strip_suffix(publish::PATH).filter(|name| !name.contains('/'))?.parse().ok()?;
         Some(Target { tenant: request.extensions().get::<Caller>()?.tenant.clone(), topic, subscription: None })
+    }
+
+    /// The target of a request below a subscription with valid names; `None` for any other.
+    fn of_subscription(request: &Request<Body>) -> Option<Target> {
+        let mut segments = request.uri().path().strip_prefix(TOPICS)?.split('/');
+        let name = |segment: &str| percent_decode_str(segment).decode_utf8().ok()?.parse().ok();
+        let topic = name(segments.next()?)?;
+        segments.next().filter(|segment| *segment == "subscriptions")?;
+        let subscription = Some(name(segments.next()?)?);
+        Some(Target { tenant: request.extensions().get::<Caller>()?.tenant.clone(), topic, subscription })
     }
 
     /// The subscription that the path names.

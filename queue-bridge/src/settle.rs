@@ -3,15 +3,14 @@
 use crate::api_error::ApiError;
 use crate::body;
 use crate::bounded_json::List;
-use crate::durable::{durable, durable_off_loop};
-use crate::limits::{INLINE_BYTES_MAX, INLINE_RECEIPTS_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
+use crate::limits::{INLINE_BYTES_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
 use crate::responses::off_loop;
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::ErrorClass;
 use http::Method;
-use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
+use queue_engine::{Action, DeadReason, Receipt, Settled};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::api_error::ErrorDetails;
@@ -81,7 +80,7 @@ impl ResultBody {
             Settled::LeaseLost => ("lease_lost", None),
             Settled::Foreign => {
                 let message = "this receipt is from another queue-bridge, or from before the data directory was \
-                               replaced; settle a message where it was pulled, and run only one replica";
+                               replaced; settle a message where it was pulled, and run only one replica of the embedded queue";
                 (FOREIGN_RECEIPT, Some(ApiError::new(ErrorClass::Invalid, FOREIGN_RECEIPT, message).into_reason()))
             }
         };
@@ -121,6 +120,7 @@ impl Settlement {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::POST, "/settle", "Acknowledge, retry, extend or reject leased messages")
+        .named("messages", "settle_messages")
         .body::<Vec<Settlement>>()
         .body_example(
             r#"[{"receipt": "1-1-1.9f3c5a1e7b20d846", "action": "ack"}, {"receipt": "1-2-1.9f3c5a1e7b20d846", "action": "reject", "error": "no such address"}]"#,
@@ -142,9 +142,7 @@ async fn settle(State(state): State<ApiState>, target: Target, request: Request)
     };
     let (settlements, actions) = off_loop(whole.bytes.len() as u64, parse).await??;
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
-    let (engine, is_long) = (state.engine.clone(), actions.len() > INLINE_RECEIPTS_MAX);
-    let settle = move |done: WhenDurable| engine.settle(target.subscription(), actions, done);
-    let settled = if is_long { durable_off_loop(settle).await? } else { durable(settle).await? };
+    let settled = state.backend.settle(target.subscription(), actions).await?;
     let is_done = |(_, settled): &(_, &Settled)| **settled == Settled::Done;
     state.traces.settled(traced.iter().zip(&settled).filter(is_done).map(|((receipt, action), _)| (*receipt, action)));
     let results =

@@ -2,7 +2,6 @@
 
 use crate::api_error::ApiError;
 use crate::body;
-use crate::durable::{blocking, durable};
 use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
 use crate::topics::named;
 use crate::webhook::Webhook;
@@ -11,7 +10,8 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use basics::{ErrorClass, Timestamp};
 use http::{Method, StatusCode};
-use queue_engine::{Filter, QueueError, SubscriptionSettings, SubscriptionView, TopicPosition};
+use queue_backend::{BackendKind, Capability};
+use queue_engine::{Filter, SubscriptionSettings, SubscriptionView, TopicPosition};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -33,8 +33,9 @@ pub struct SubscriptionBody {
     /// The age of the oldest message counted in `depth`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub oldest_age_ms: Option<u64>,
-    /// The first message that has not been examined.
-    pub next_sequence: u64,
+    /// The first message that has not been examined; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_sequence: Option<u64>,
     #[serde(flatten)]
     settings: SettingsBody,
 }
@@ -51,10 +52,12 @@ struct SettingsBody {
     backoff_min_ms: u64,
     /// The maximum retry delay.
     backoff_max_ms: u64,
-    /// How long dead letters are kept before they are dropped and counted.
-    dead_letter_retention_ms: u64,
-    /// The size above which the oldest dead letters are dropped and counted.
-    dead_letter_max_bytes: u64,
+    /// How long dead letters are kept before they are dropped and counted; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dead_letter_retention_ms: Option<u64>,
+    /// The size above which the oldest dead letters are dropped and counted; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dead_letter_max_bytes: Option<u64>,
     /// The webhook to push messages to. If absent, consumers pull.
     #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
     push: Option<Webhook>,
@@ -116,16 +119,17 @@ fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-impl From<&SubscriptionSettings> for SettingsBody {
-    fn from(settings: &SubscriptionSettings) -> SettingsBody {
+impl SettingsBody {
+    fn new(settings: &SubscriptionSettings, backend: BackendKind) -> SettingsBody {
+        let has_limits = backend.supports(Capability::DeadLetterLimits);
         SettingsBody {
             filter: settings.filter.as_ref().map(FilterBody::from),
             max_attempts: settings.attempts_max,
             lease_ms: millis(settings.lease),
             backoff_min_ms: millis(settings.backoff_min),
             backoff_max_ms: millis(settings.backoff_max),
-            dead_letter_retention_ms: millis(settings.dead_kept_for),
-            dead_letter_max_bytes: settings.dead_bytes_max,
+            dead_letter_retention_ms: has_limits.then(|| millis(settings.dead_kept_for)),
+            dead_letter_max_bytes: has_limits.then_some(settings.dead_bytes_max),
             push: Webhook::from_note(&settings.note).map(Webhook::shown),
         }
     }
@@ -202,7 +206,7 @@ impl PlaceBody {
 }
 
 impl SubscriptionBody {
-    pub(crate) fn new(view: &SubscriptionView, now: Timestamp) -> SubscriptionBody {
+    pub(crate) fn new(view: &SubscriptionView, backend: BackendKind, now: Timestamp) -> SubscriptionBody {
         SubscriptionBody {
             name: view.name.to_string(),
             created_at: view.created_at.to_string(),
@@ -210,18 +214,20 @@ impl SubscriptionBody {
             in_flight: view.in_flight,
             dead_letters: view.dead,
             oldest_age_ms: view.oldest_at.map(|at| millis(now.since(at))),
-            next_sequence: view.next_sequence,
-            settings: SettingsBody::from(&view.settings),
+            next_sequence: backend.supports(Capability::SequencePositions).then_some(view.next_sequence),
+            settings: SettingsBody::new(&view.settings, backend),
         }
     }
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation =
-        on_subscription(Method::GET, "", "Get a subscription").json::<SubscriptionBody>(200, "The subscription.");
+    let operation = on_subscription(Method::GET, "", "Get a subscription")
+        .named("subscriptions", "get_subscription")
+        .json::<SubscriptionBody>(200, "The subscription.");
     routes.add(operation.errors(READ_ERRORS), show);
 
     let operation = on_subscription(Method::PUT, "", "Create or update a subscription")
+        .named("subscriptions", "put_subscription")
         .description("Creates the topic if needed. The first pull also creates both.")
         .body::<ChangesBody>()
         .body_is_optional()
@@ -230,12 +236,14 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.errors(WRITE_ERRORS), set);
 
     let operation = on_subscription(Method::DELETE, "", "Delete a subscription")
+        .named("subscriptions", "delete_subscription")
         .description("A subscription with dead letters is refused with 409, unless `dead_letters=delete` is given.")
         .query::<DeleteParams>()
         .empty(204, "Deleted.");
     routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), delete);
 
     let operation = on_subscription(Method::POST, "/seek", "Seek a subscription to replay or skip messages")
+        .named("subscriptions", "seek_subscription")
         .description("Dead letters are kept.")
         .body::<SeekBody>()
         .body_example(r#"{"to": "earliest"}"#)
@@ -245,8 +253,8 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// `GET …/subscriptions/{subscription}`.
 async fn show(State(state): State<ApiState>, target: Target) -> Result<Json<SubscriptionBody>, ApiError> {
-    let view = state.engine.subscription(target.subscription())?;
-    Ok(Json(SubscriptionBody::new(&view, state.clock.now())))
+    let view = state.backend.subscription(target.subscription()).await?;
+    Ok(Json(SubscriptionBody::new(&view, state.backend.kind(), state.clock.now())))
 }
 
 /// `PUT …/subscriptions/{subscription}`.
@@ -261,14 +269,12 @@ async fn set(
         webhook.check(state.allows_private_webhooks)?;
     }
     let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PlaceBody::read)?;
-    let (engine, owned_target) = (state.engine.clone(), target.clone());
-    let find = move || match engine.sequence_of(&owned_target.tenant, &owned_target.topic, start) {
-        // The topic is created with the subscription, and has no messages yet.
-        Err(QueueError::NoTopic(_)) => Ok(1),
-        found => found,
-    };
-    let next = blocking(find).await?;
-    durable(|done| state.engine.change_subscription(target.subscription(), |of| changes.apply(of), next, done)).await?;
+    let backend = state.backend.kind();
+    let has_limits = changes.dead_letter_retention_ms.or(changes.dead_letter_max_bytes).is_some();
+    if has_limits && !backend.supports(Capability::DeadLetterLimits) {
+        return Err(backend.unsupported(Capability::DeadLetterLimits).into());
+    }
+    state.backend.change_subscription(target.subscription(), Box::new(|of| changes.apply(of)), start).await?;
     show(State(state), target).await
 }
 
@@ -293,7 +299,7 @@ async fn delete(
     params: Result<Query<DeleteParams>, QueryRejection>,
 ) -> Result<StatusCode, ApiError> {
     let Query(params) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
-    let dead = state.engine.subscription(target.subscription())?.dead;
+    let dead = state.backend.subscription(target.subscription()).await?.dead;
     if dead > 0 && params.dead_letters.is_none() {
         return Err(ApiError::new(
             ErrorClass::Invalid,
@@ -304,7 +310,7 @@ async fn delete(
             ),
         ));
     }
-    durable(|done| state.engine.delete_subscription(target.subscription(), done)).await?;
+    state.backend.delete_subscription(target.subscription()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -322,8 +328,6 @@ async fn seek(
 ) -> Result<Json<SubscriptionBody>, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let place = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
-    let (engine, owned_target) = (state.engine.clone(), target.clone());
-    let next = blocking(move || engine.sequence_of(&owned_target.tenant, &owned_target.topic, place)).await?;
-    durable(|done| state.engine.seek(target.subscription(), next, done)).await?;
+    state.backend.seek(target.subscription(), place).await?;
     show(State(state), target).await
 }

@@ -2,7 +2,6 @@
 
 use crate::api_error::ApiError;
 use crate::body;
-use crate::durable::{blocking, durable};
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
@@ -13,6 +12,7 @@ use axum::extract::{Query, Request, State};
 use axum::response::Response;
 use basics::Timestamp;
 use http::{Method, StatusCode};
+use queue_backend::{BackendKind, Capability};
 use queue_engine::limits::DEFINITION_BYTES;
 use queue_engine::{Overflow, Page, PageSize, TopicSettings, TopicView};
 use schemars::JsonSchema;
@@ -34,14 +34,16 @@ pub struct TopicBody {
     pub name: String,
     #[schemars(extend("format" = "date-time"))]
     pub created_at: String,
-    /// Messages that are kept, including settled ones.
+    /// Messages that are kept, including settled ones. With RabbitMQ, those that wait for a first subscription.
     pub messages: u64,
-    /// The total size of the stored messages.
-    pub bytes: u64,
-    /// The sequence of the next message.
-    pub next_sequence: u64,
+    /// The total size of the stored messages; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bytes: Option<u64>,
+    /// The sequence of the next message; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_sequence: Option<u64>,
     #[serde(flatten)]
-    settings: SettingsBody,
+    settings: Option<SettingsBody>,
     pub subscriptions: Vec<SubscriptionBody>,
 }
 
@@ -113,28 +115,32 @@ impl TopicBody {
         (1 + self.subscriptions.len() as u64) * DEFINITION_BYTES
     }
 
-    fn new(view: &TopicView, now: Timestamp) -> TopicBody {
+    fn new(view: &TopicView, backend: BackendKind, now: Timestamp) -> TopicBody {
+        let has_settings = backend.supports(Capability::TopicSettings);
         TopicBody {
             name: view.name.to_string(),
             created_at: view.created_at.to_string(),
             messages: view.messages,
-            bytes: view.bytes,
-            next_sequence: view.next_sequence,
-            settings: SettingsBody::from(&view.settings),
-            subscriptions: view.subscriptions.iter().map(|view| SubscriptionBody::new(view, now)).collect(),
+            bytes: has_settings.then_some(view.bytes),
+            next_sequence: backend.supports(Capability::SequencePositions).then_some(view.next_sequence),
+            settings: has_settings.then(|| SettingsBody::from(&view.settings)),
+            subscriptions: view.subscriptions.iter().map(|view| SubscriptionBody::new(view, backend, now)).collect(),
         }
     }
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/queue/topics", "List topics and their subscriptions")
+        .named("topics", "list_topics")
         .json::<Topics>(200, "The topics.");
     routes.add(operation.errors(&[503]), list);
 
-    let operation = on_topic(Method::GET, "", "Get a topic").json::<TopicBody>(200, "The topic.");
+    let operation =
+        on_topic(Method::GET, "", "Get a topic").named("topics", "get_topic").json::<TopicBody>(200, "The topic.");
     routes.add(operation.errors(READ_ERRORS), show);
 
     let operation = on_topic(Method::PUT, "", "Create or update a topic")
+        .named("topics", "put_topic")
         .description("The first publish or pull also creates a topic.")
         .body::<ChangesBody>()
         .body_is_optional()
@@ -142,11 +148,13 @@ pub(crate) fn declare(routes: &mut Routes) {
         .json::<TopicBody>(200, "The topic with its new settings.");
     routes.add(operation.errors(WRITE_ERRORS), set);
 
-    let operation =
-        on_topic(Method::DELETE, "", "Delete a topic with its messages and subscriptions").empty(204, "Deleted.");
+    let operation = on_topic(Method::DELETE, "", "Delete a topic with its messages and subscriptions")
+        .named("topics", "delete_topic")
+        .empty(204, "Deleted.");
     routes.add(operation.errors(WRITE_ERRORS), delete);
 
     let operation = on_topic(Method::GET, "/messages", "List messages without consuming them")
+        .named("messages", "browse_messages")
         .query::<PageParams>()
         .json::<Messages>(200, "The messages, oldest first.");
     routes.add(operation.errors(READ_ERRORS), browse);
@@ -154,13 +162,9 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// `GET …/topics`.
 async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
-    let (now, engine, share) = (state.clock.now(), state.engine.clone(), state.shares.of(&tenant));
+    let share = state.shares.of(&tenant);
     let _turn = share.page_turn().await;
-    let topics = blocking(move || {
-        let views = engine.topics(Some(&tenant));
-        Ok(views.iter().map(|view| TopicBody::new(view, now)).collect::<Vec<TopicBody>>())
-    });
-    let topics = topics.await?;
+    let topics = bodies_of(&state, state.backend.topics(&tenant).await?).await?;
     responses::json(&share.responses, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
@@ -168,21 +172,38 @@ async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<R
 async fn show(State(state): State<ApiState>, target: Target) -> Result<Response, ApiError> {
     let share = state.shares.of(&target.tenant);
     let _turn = share.page_turn().await;
-    let topic = TopicBody::new(&state.engine.topic(&target.tenant, &target.topic)?, state.clock.now());
+    let view = state.backend.topic(&target.tenant, &target.topic).await?;
+    let topic = bodies_of(&state, vec![view]).await?.remove(0);
     responses::json(&share.responses, topic.bytes(), topic).await
+}
+
+/// Shows topics, with the counts of each subscription as its owner has them.
+async fn bodies_of(state: &ApiState, mut views: Vec<TopicView>) -> Result<Vec<TopicBody>, ApiError> {
+    if let Some(forwarder) = &state.forwarder {
+        forwarder.fill_in_counts(&mut views, state.clock.now()).await?;
+    }
+    let (backend, now) = (state.backend.kind(), state.clock.now());
+    let work = views.iter().map(|view| (1 + view.subscriptions.len() as u64) * DEFINITION_BYTES).sum();
+    responses::off_loop(work, move || views.iter().map(|view| TopicBody::new(view, backend, now)).collect()).await
 }
 
 /// `PUT …/topics/{topic}`.
 async fn set(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let changes: ChangesBody = body::json(&whole.bytes)?;
-    durable(|done| state.engine.change_topic(&target.tenant, &target.topic, |of| changes.apply(of), done)).await?;
+    let backend = state.backend.kind();
+    let has_settings =
+        changes.retention_ms.is_some() || changes.max_bytes.flatten().is_some() || changes.overflow.is_some();
+    if has_settings && !backend.supports(Capability::TopicSettings) {
+        return Err(backend.unsupported(Capability::TopicSettings).into());
+    }
+    state.backend.change_topic(&target.tenant, &target.topic, Box::new(|of| changes.apply(of))).await?;
     show(State(state), target).await
 }
 
 /// `DELETE …/topics/{topic}`.
 async fn delete(State(state): State<ApiState>, target: Target) -> Result<StatusCode, ApiError> {
-    durable(|done| state.engine.delete_topic(&target.tenant, &target.topic, done)).await?;
+    state.backend.delete_topic(&target.tenant, &target.topic).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -226,11 +247,10 @@ pub struct Messages<M = MessageFields> {
 /// `GET …/messages`.
 async fn browse(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
-    let engine = state.engine.clone();
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
     let share = state.shares.of(&target.tenant);
     let turn = share.page_turn().await;
-    let Page { messages, next } = blocking(move || engine.browse(&target.tenant, &target.topic, from, most)).await?;
+    let Page { messages, next } = state.backend.browse(&target.tenant, &target.topic, from, most).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();
     let messages = messages.into_iter().map(MessageBody).collect();
     let response = responses::json(&share.responses, bytes, Messages { messages, next }).await;

@@ -1,5 +1,8 @@
 //! The queue-bridge as a process of its own: killed under load, and used from a terminal.
 
+mod contract;
+pub(crate) mod deployment;
+mod suite_brokers;
 mod trace;
 
 use crate::tokens::{new_token, write_tokens};
@@ -187,8 +190,8 @@ fn routes_that_form_a_loop_are_refused_by_the_check_and_at_the_start() {
     let dir = tempfile::tempdir().unwrap();
     let rabbitmq = json!({
         "url": "amqp://127.0.0.1:1",
-        "publish": [{ "topic": "orders", "routing_key": "q" }],
-        "consume": [{ "queue": "q", "topic": "orders" }],
+        "export": [{ "topic": "orders", "routing_key": "q" }],
+        "import": [{ "queue": "q", "topic": "orders" }],
     });
     let config = dir.path().join("outrigger.yaml");
     fs::write(&config, format!("queue: {{ rabbitmq: {rabbitmq} }}\n")).unwrap();

@@ -125,15 +125,20 @@ impl ExternalProcess {
     }
 
     /// All it printed so far.
-    pub(crate) fn printed(&self) -> String {
+    pub fn printed(&self) -> String {
         fs::read_to_string(&self.log_path).unwrap_or_default()
+    }
+
+    /// Sends it a signal.
+    pub fn signal(&self, signal: Signal) {
+        if let Some(id) = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw) {
+            kill_process(id, signal).expect("a running process can be signalled");
+        }
     }
 
     /// Asks it to stop and waits for its end, so that all it held has been sent.
     pub fn stop(mut self) {
-        if let Some(id) = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw) {
-            kill_process(id, Signal::TERM).expect("a running guest can be signalled");
-        }
+        self.signal(Signal::TERM);
         eventually(&format!("{} has stopped", self.name), || {
             self.child.try_wait().expect("a child can be looked after")
         });

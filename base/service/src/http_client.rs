@@ -27,7 +27,11 @@ const SINGLE_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A pool of connections. Clones share it.
 #[derive(Debug, Clone)]
-pub struct HttpClient(Client);
+pub struct HttpClient {
+    client: Client,
+    /// Whether it uses the proxy of the environment.
+    may_use_proxy: bool,
+}
 
 /// Why a request got no response.
 #[derive(Debug, thiserror::Error)]
@@ -68,6 +72,12 @@ impl HttpClient {
         HttpClient::build(Client::builder().pool_max_idle_per_host(idle_max), tls, connect_timeout)
     }
 
+    /// Like [`HttpClient::parallel`], but never through a proxy: for other replicas of this process.
+    pub fn direct(tls: ClientConfig, connect_timeout: Duration, idle_max: usize) -> HttpClient {
+        let builder = configured(Client::builder().pool_max_idle_per_host(idle_max), Some(tls), connect_timeout);
+        HttpClient { client: builder.build().expect("reqwest uses the same version of rustls"), may_use_proxy: false }
+    }
+
     /// Like [`HttpClient::new`], for one request at a time.
     ///
     /// `resolver` replaces the system's. It never sees an IP address, and sees only the proxy's name if a URL [`is_proxied`].
@@ -100,30 +110,33 @@ impl HttpClient {
         // Credentials in a URL are not used, and a proxy would log them.
         let url = request.url_mut();
         url.set_password(None).and(url.set_username("")).unwrap_or_default();
-        let proxy = PROXIES.for_url(url);
+        let proxy = PROXIES.for_url(url).filter(|_| self.may_use_proxy);
         if let Some(invalid) = proxy.filter(|proxy| proxy.url.is_none()) {
             return Err(HttpClientError::InvalidProxy(invalid.variable));
         }
-        self.0.execute(request).await.map(Response::from).map_err(|error| match proxy {
+        self.client.execute(request).await.map(Response::from).map_err(|error| match proxy {
             Some(proxy) => HttpClientError::Proxied(proxy.variable, error.without_url()),
             None => HttpClientError::Direct(error.without_url()),
         })
     }
 
     fn build(builder: ClientBuilder, tls: Option<ClientConfig>, connect_timeout: Duration) -> HttpClient {
-        let trusting_none =
-            || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
-        let mut builder = builder
-            .tls_backend_preconfigured(tls.unwrap_or_else(trusting_none))
-            .connect_timeout(connect_timeout)
-            .redirect(reqwest::redirect::Policy::none())
-            .retry(reqwest::retry::never())
-            .no_proxy();
+        let mut builder = configured(builder, tls, connect_timeout);
         if !PROXIES.is_empty() {
             builder = builder.proxy(reqwest::Proxy::custom(|url| PROXIES.for_url(url)?.url.clone()));
         }
-        HttpClient(builder.build().expect("reqwest uses the same version of rustls"))
+        HttpClient { client: builder.build().expect("reqwest uses the same version of rustls"), may_use_proxy: true }
     }
+}
+
+fn configured(builder: ClientBuilder, tls: Option<ClientConfig>, connect_timeout: Duration) -> ClientBuilder {
+    let trusting_none = || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+    builder
+        .tls_backend_preconfigured(tls.unwrap_or_else(trusting_none))
+        .connect_timeout(connect_timeout)
+        .redirect(reqwest::redirect::Policy::none())
+        .retry(reqwest::retry::never())
+        .no_proxy()
 }
 
 /// Tells whether requests to a URL go through a proxy.

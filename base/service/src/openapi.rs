@@ -54,7 +54,8 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
 
     /// Serves the result of `generate` at `path`, without credentials.
     pub fn add_document(&mut self, path: &str, generate: fn() -> Value) {
-        let operation = Operation::get(path, "This document").open().json::<Value>(200, "OpenAPI 3.1.");
+        let operation = Operation::get(path, "This document").named("meta", "get_openapi_document");
+        let operation = operation.open().json::<Value>(200, "OpenAPI 3.1.");
         let text = Arc::new(OnceLock::new());
         self.add(operation, move || serve_document(text.clone(), generate));
     }

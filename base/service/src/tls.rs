@@ -74,9 +74,9 @@ impl TlsError {
 
 /// TLS 1.2 and 1.3 for listeners. Connections keep what they began with when the files change.
 pub struct Tls {
-    files: TlsFiles,
+    /// `None` for settings that were made in memory.
+    files: Option<(TlsFiles, Reload)>,
     config: ArcSwap<rustls::ServerConfig>,
-    reload: Reload,
 }
 
 impl Tls {
@@ -86,7 +86,12 @@ impl Tls {
     /// [`TlsError`], naming the file.
     pub fn open(files: TlsFiles) -> Result<Arc<Tls>, TlsError> {
         let (config, reload) = Reload::first(&paths(&files), || read(&files))?;
-        Ok(Arc::new(Tls { files, config: ArcSwap::from_pointee(config), reload }))
+        Ok(Arc::new(Tls { files: Some((files, reload)), config: ArcSwap::from_pointee(config) }))
+    }
+
+    /// Uses settings that come from no file, and so never change.
+    pub fn fixed(config: rustls::ServerConfig) -> Arc<Tls> {
+        Arc::new(Tls { files: None, config: ArcSwap::from_pointee(config) })
     }
 
     /// Re-reads the files if one has changed. Invalid files change nothing, and are tried again at the next call.
@@ -94,14 +99,15 @@ impl Tls {
     /// # Errors
     /// What is wrong with the changed files; reported once per change.
     pub fn reload_if_changed(&self) -> Result<bool, TlsError> {
-        let Some(config) = self.reload.look(&paths(&self.files), || read(&self.files))? else { return Ok(false) };
+        let Some((files, reload)) = &self.files else { return Ok(false) };
+        let Some(config) = reload.look(&paths(files), || read(files))? else { return Ok(false) };
         self.config.store(Arc::new(config));
         Ok(true)
     }
 
     /// Whether clients must present a certificate.
     pub fn asks_for_certificates(&self) -> bool {
-        self.files.client_authority.is_some()
+        self.files.as_ref().is_some_and(|(files, _)| files.client_authority.is_some())
     }
 
     /// The acceptor for a new connection, from the files as last read.
@@ -112,7 +118,7 @@ impl Tls {
 
 impl fmt::Debug for Tls {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Tls").field("files", &self.files).finish_non_exhaustive()
+        out.debug_struct("Tls").field("files", &self.files.as_ref().map(|(files, _)| files)).finish_non_exhaustive()
     }
 }
 

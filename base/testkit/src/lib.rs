@@ -18,9 +18,11 @@ pub mod faulty_disk;
 mod ports;
 mod waiting;
 
+pub mod kafka;
 pub mod outrigger_process;
 pub mod rabbitmq;
 pub mod s3;
+pub mod wire;
 
 #[cfg(test)]
 mod state_file_proofs;

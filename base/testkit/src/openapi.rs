@@ -1,9 +1,10 @@
-//! Checks real answers against the schemas of an OpenAPI document.
+//! Checks real answers against the schemas of an OpenAPI document, and the names of its operations.
 //!
 //! It knows the keywords that our generated documents use. It is stricter than JSON Schema in one point: a field of an object
 //! that has `properties` must be described.
 
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// Lists where `value` differs from `schema`. `place` names the value in the messages.
 pub fn errors(document: &Value, schema: &Value, value: &Value, place: &str) -> Vec<String> {
@@ -14,6 +15,28 @@ pub fn errors(document: &Value, schema: &Value, value: &Value, place: &str) -> V
         let names = value.as_object().into_iter().flat_map(|fields| fields.keys());
         let unknown = names.filter(|name| parts.iter().all(|part| part["properties"].get(name).is_none()));
         found.extend(unknown.map(|name| format!("{place}.{name} is not described")));
+    }
+    found
+}
+
+/// Lists the operations that lack an `operationId` or a tag, and the ids that are used twice.
+pub fn naming_errors(document: &Value) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut places_by_id = BTreeMap::new();
+    for (path, methods) in document["paths"].as_object().into_iter().flatten() {
+        for (method, operation) in methods.as_object().into_iter().flatten() {
+            let place = format!("{method} {path}");
+            if list(&operation["tags"]).is_empty() {
+                found.push(format!("{place} lacks a tag"));
+            }
+            let Some(id) = operation["operationId"].as_str() else {
+                found.push(format!("{place} lacks an operationId"));
+                continue;
+            };
+            if let Some(other) = places_by_id.insert(id, place.clone()) {
+                found.push(format!("{id} is the id of both {other} and {place}"));
+            }
+        }
     }
     found
 }

@@ -19,7 +19,6 @@ use std::time::{Duration, Instant};
 /// Debian's start scripts without their change of user, below the root of the system or of the unpacked packages.
 const OF_DEBIAN: &str = "usr/lib/rabbitmq/bin";
 const ERLANG_OF_DEBIAN: &str = "usr/lib/erlang/bin";
-const NODE: &str = "outrigger-test@localhost";
 /// Longest wait until it takes connections.
 const START_DEADLINE: Duration = Duration::from_secs(160);
 /// Longest wait for `rabbitmqctl`, which itself waits for ever for a broker that does not stop.
@@ -34,9 +33,12 @@ const METHOD: u8 = 1;
 #[derive(Debug)]
 pub struct RabbitMq {
     dir: PathBuf,
+    node: String,
     /// Where it takes connections by AMQP.
     pub port: u16,
     names_port: u16,
+    /// Whether dropping it ends the server of names, which the nodes of a cluster share.
+    ends_names: bool,
     distribution_port: u16,
     /// The start scripts, and the programs of Erlang when they are not the system's.
     scripts: PathBuf,
@@ -69,19 +71,54 @@ impl RabbitMq {
         RabbitMq::start_of(dir, scripts, unpacked(ERLANG_OF_DEBIAN))
     }
 
+    /// Starts a cluster of RabbitMQ 4, each node with a directory in `dir`.
+    ///
+    /// # Errors
+    /// As [`RabbitMq::start`].
+    pub fn start_cluster(dir: &Path, count: usize) -> io::Result<Vec<RabbitMq>> {
+        let (newest, mut nodes) = (prepared().join("rabbitmq"), Vec::<RabbitMq>::new());
+        for index in 0..count {
+            let dir = dir.join(format!("rabbitmq-{index}"));
+            let mut node = RabbitMq::new(&dir, newest.join("lib/rabbitmq/sbin"), Some(newest.join("bin")))?;
+            node.node = format!("outrigger-test-{index}@localhost");
+            fs::create_dir_all(&dir)?;
+            if let Some(first) = nodes.first() {
+                node.names_port = first.names_port;
+                fs::copy(first.dir.join(".erlang.cookie"), dir.join(".erlang.cookie"))?;
+                let peers = format!(
+                    "cluster_formation.peer_discovery_backend = classic_config\n\
+                     cluster_formation.classic_config.nodes.1 = {}\ncluster_formation.classic_config.nodes.2 = {}\n",
+                    first.node, node.node
+                );
+                fs::write(dir.join("rabbitmq.conf"), peers)?;
+            }
+            node.run()?;
+            nodes.push(node);
+        }
+        // The server of names can be ended only with the last node.
+        nodes.iter_mut().rev().skip(1).for_each(|node| node.ends_names = false);
+        Ok(nodes)
+    }
+
     fn start_of(dir: &Path, scripts: PathBuf, erlang: Option<PathBuf>) -> io::Result<RabbitMq> {
+        let mut broker = RabbitMq::new(dir, scripts, erlang)?;
+        broker.run()?;
+        Ok(broker)
+    }
+
+    fn new(dir: &Path, scripts: PathBuf, erlang: Option<PathBuf>) -> io::Result<RabbitMq> {
         let port = || reserve_address().map(|address| address.port());
-        let mut broker = RabbitMq {
+        Ok(RabbitMq {
             dir: dir.to_owned(),
+            node: "outrigger-test@localhost".to_owned(),
             port: port()?,
             names_port: port()?,
+            ends_names: true,
             distribution_port: port()?,
             scripts,
             erlang,
             running: None,
-        };
-        broker.run()?;
-        Ok(broker)
+        })
     }
 
     fn command(&self, program: &Path) -> Command {
@@ -100,7 +137,7 @@ impl RabbitMq {
             .env("HOME", &self.dir)
             .env("ERL_EPMD_PORT", self.names_port.to_string())
             .env("ERL_EPMD_ADDRESS", "127.0.0.1")
-            .env("RABBITMQ_NODENAME", NODE)
+            .env("RABBITMQ_NODENAME", &self.node)
             .env("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1")
             .env("RABBITMQ_NODE_PORT", self.port.to_string())
             .env("RABBITMQ_DIST_PORT", self.distribution_port.to_string())
@@ -182,6 +219,9 @@ impl RabbitMq {
 impl Drop for RabbitMq {
     fn drop(&mut self) {
         self.kill();
+        if !self.ends_names {
+            return;
+        }
         let epmd = self.erlang.as_ref().map_or_else(|| "epmd".into(), |erlang| erlang.join("epmd"));
         // The server of names leaves the group of processes, so it is ended by its own command.
         // It refuses until it has noticed that the broker is gone.

@@ -45,7 +45,7 @@ impl RabbitSide {
         std::fs::create_dir_all(&broker_dir)?;
         let broker = RabbitMq::start(&broker_dir)?;
         let routes = format!(
-            "  rabbitmq: {{ url: \"{}\", publish: [{{ topic: {QUEUE}, routing_key: {QUEUE} }}] }}\n",
+            "  rabbitmq: {{ url: \"{}\", export: [{{ topic: {QUEUE}, routing_key: {QUEUE} }}] }}\n",
             broker.url()
         );
         let http = HttpSide::start(&bridge_dir, &routes)?;

@@ -20,6 +20,7 @@ use service::openapi::{Operation, Routes};
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
     let operation = Operation::post("/v1/batch", "Set, delete and get multiple keys at once")
+        .named("values", "run_batch")
         .description("Use full keys, such as `user:7`. In a cluster, all keys must hash to the same slot.")
         .body::<BatchRequest>()
         .json::<BatchResponse<BatchValue<'static>>>(200, "The values of the requested keys.")

@@ -27,6 +27,7 @@ struct KeyResponse {
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
     let operation = Operation::get("/v1/key", "Inspect a key of any type")
+        .named("inspection", "inspect_key")
         .query::<KeyParameters>()
         .json::<KeyResponse>(200, "The key's type, time to live, and string value or element count.")
         .errors(&[400, 404, 429, 503]);

@@ -82,14 +82,17 @@ struct BackendCounts {
     failed: u64,
 }
 
-pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
-    let operation = |path, summary| Operation::new(method.clone(), path, summary).errors(&[503]);
-    let counts = operation("/v1/stats", "Get memory usage and hit counts");
+pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method, id_suffix: &str) {
+    let operation = |path, id: &str, summary| {
+        Operation::new(method.clone(), path, summary).named("inspection", &format!("{id}{id_suffix}")).errors(&[503])
+    };
+    let counts = operation("/v1/stats", "get_stats", "Get memory usage and hit counts");
     routes.add(counts.json::<Stats>(200, "Counters since start-up."), stats);
-    let most_used =
-        operation("/v1/hot", "List the most frequently used keys").query::<HotParameters>().errors(&[400, 429]);
+    let most_used = operation("/v1/hot", "list_hot_keys", "List the most frequently used keys")
+        .query::<HotParameters>()
+        .errors(&[400, 429]);
     routes.add(most_used.json::<HotKeys>(200, "The keys."), hot);
-    let all = operation("/v1/overview", "Get all counters, including namespaces and latencies");
+    let all = operation("/v1/overview", "get_overview", "Get all counters, including namespaces and latencies");
     routes.add(all.json::<Overview>(200, "Counters since start-up."), overview);
 }
 

@@ -25,10 +25,11 @@ struct TailParameters {
     command: Option<String>,
 }
 
-pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
+pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method, id_suffix: &str) {
     let lines = "One JSON object per line: time, service, command, key, outcome, took_us. left_out counts the commands \
      omitted by rate limiting.";
     let operation = Operation::new(method.clone(), "/v1/tail", "Stream completed RESP and HTTP commands")
+        .named("inspection", &format!("tail_commands{id_suffix}"))
         .query::<TailParameters>()
         .text(200, JSON_LINES, lines)
         .errors(&[400, 429]);

@@ -25,4 +25,5 @@ fn every_documented_path_but_the_document_needs_the_scope_cache() {
         assert_eq!(access(&Method::GET, path), Some(wanted), "{path}");
     }
     assert_eq!(document["components"]["schemas"]["Stats"]["properties"]["hits"]["type"], "integer");
+    assert_eq!(testkit::openapi::naming_errors(&document), [""; 0]);
 }

@@ -58,6 +58,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
             .errors(&[400, 409, 412, 429, 503])
     };
     let reading = Operation::get(PATH, "Get a value, or the lease to fill it")
+        .named("values", "get_value")
         .query::<GetParameters>()
         .header("If-None-Match", "The ETag of the value that the caller already has.")
         .text(200, BYTES, "The value, with its ETag, and with max-age if it expires.")
@@ -65,16 +66,18 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
         .empty(404, "There is no value. If the response has a Cache-Lease header, this caller should fill it.")
         .errors(&[400, 409, 429, 503]);
     routes.add(reading, get);
-    let putting = conditional(Operation::put(PATH, "Set a value"))
+    let putting = conditional(Operation::put(PATH, "Set a value").named("values", "set_value"))
         .query::<PutParameters>()
         .header("Cache-Lease", "The lease that a get granted. The value is refused if the lease has ended.")
         .body_as::<String>(BYTES)
         .empty(204, "The value is set. The response has its ETag.")
         .errors(&[413]);
     routes.add(putting, put);
-    let deleting = conditional(Operation::delete(PATH, "Delete a key, whether or not it exists"));
+    let deleting =
+        conditional(Operation::delete(PATH, "Delete a key, whether or not it exists").named("values", "delete_key"));
     routes.add(deleting.empty(204, "The key no longer exists."), delete);
     let counting = Operation::post(PATH, "Increment a counter")
+        .named("values", "increment_counter")
         .query::<CountParameters>()
         .text(200, "text/plain", "The new value.")
         .errors(&[400, 409, 429, 503]);

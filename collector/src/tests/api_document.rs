@@ -10,7 +10,7 @@ use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use serde_json::{Map, Value, json};
 use service::SystemClock;
 use std::fmt::Write;
-use testkit::openapi::{errors, resolved};
+use testkit::openapi::{errors, naming_errors, resolved};
 
 const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
@@ -216,6 +216,7 @@ async fn every_json_response_fits_the_schema_of_its_operation() {
     prometheus::write(&collector, &prometheus::series(&[("__name__", "up"), ("job", "shop")], &samples)).await;
     prometheus::ask(&collector, "up").await;
     let document = crate::openapi_document();
+    assert_eq!(naming_errors(&document), [""; 0]);
     let check = |method: &str, path: &str, want: u16, (status, body): (http::StatusCode, Value)| {
         assert_eq!(status, want, "{method} {path}: {body}");
         let response = resolved(&document, &document["paths"][path][method]["responses"][status.as_str()]);

@@ -111,15 +111,12 @@ fn millis(time: Duration) -> String {
 pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
     let mut found: Vec<Finding> =
         config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string())).collect();
-    let backends = [
-        (
-            "cache.backend.url",
-            config.cache.backend.url.as_deref().filter(|_| config.cache.backend.sentinels.is_empty()),
-            6_379,
-        ),
-        ("queue.rabbitmq.url", Some(config.queue.rabbitmq.url.as_str()).filter(|url| !url.is_empty()), 5_672),
-    ];
-    found.extend(backends.into_iter().filter_map(|(key, url, port)| Some(backend(key, url?, port))));
+    let cache = config.cache.backend.url.as_deref().filter(|_| config.cache.backend.sentinels.is_empty());
+    found.extend(cache.map(|url| backend("cache.backend.url", url, 6_379)));
+    for (key, host, port) in config.queue.brokers() {
+        let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
+        found.push(backend(key, &format!("tcp://{host}"), port));
+    }
     found
 }
 

@@ -4,11 +4,10 @@ use crate::QueueError;
 use crate::clocks::Now;
 use crate::deferred::Cause;
 use crate::edit::Edit;
-use crate::engine::{Engine, SubscriptionRef, WhenDurable};
+use crate::engine::{Engine, SubscriptionId, SubscriptionRef, WhenDurable};
 use crate::limits::LOOKED_AT_ONCE;
 use crate::message::Message;
 use crate::name::Name;
-use crate::pull::SubscriptionNumber;
 use crate::settings::{SubscriptionSettings, TopicSettings};
 use crate::state::QueueState;
 use crate::subscription::{Subscription, SubscriptionCounts};
@@ -77,28 +76,6 @@ pub struct Page {
     pub messages: Vec<Message>,
     /// The sequence of the next message, if there is one.
     pub next: Option<u64>,
-}
-
-/// A subscription that carries a note from the API.
-#[derive(Debug, Clone)]
-pub struct NotedSubscription {
-    /// The tenant that owns it.
-    pub tenant: TenantName,
-    /// Its topic.
-    pub topic: Name,
-    /// Its name.
-    pub subscription: Name,
-    /// Its number.
-    pub number: SubscriptionNumber,
-    /// The text.
-    pub note: String,
-}
-
-impl NotedSubscription {
-    /// The subscription.
-    pub fn as_ref(&self) -> SubscriptionRef<'_> {
-        SubscriptionRef { tenant: &self.tenant, topic: &self.topic, subscription: &self.subscription }
-    }
 }
 
 /// A place in a topic.
@@ -174,19 +151,14 @@ impl Engine {
         }
     }
 
-    /// The subscriptions that carry a note from the API.
-    pub fn noted_subscriptions(&self) -> Vec<NotedSubscription> {
+    /// The subscriptions that carry a note from the API, each with its note.
+    pub fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
         let state = self.shared.lock();
-        let noted = state.subscriptions.iter().filter(|(_, subscription)| !subscription.settings.note.is_empty());
-        let noted = noted.filter_map(|(number, subscription)| {
+        let noted = state.subscriptions.values().filter(|subscription| !subscription.settings.note.is_empty());
+        let noted = noted.filter_map(|subscription| {
             let topic = state.topics.get(&subscription.topic)?;
-            Some(NotedSubscription {
-                tenant: topic.tenant.clone(),
-                topic: topic.name.clone(),
-                subscription: subscription.name.clone(),
-                number: SubscriptionNumber(*number),
-                note: subscription.settings.note.clone(),
-            })
+            let of = SubscriptionRef { tenant: &topic.tenant, topic: &topic.name, subscription: &subscription.name };
+            Some((of.to_id(), subscription.settings.note.clone()))
         });
         noted.collect()
     }

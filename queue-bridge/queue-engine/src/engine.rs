@@ -355,3 +355,32 @@ pub struct SubscriptionRef<'a> {
     /// Its name.
     pub subscription: &'a Name,
 }
+
+/// Like [`SubscriptionRef`], but owned.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct SubscriptionId {
+    /// The tenant that owns it.
+    pub tenant: TenantName,
+    /// Its topic.
+    pub topic: Name,
+    /// Its name.
+    pub subscription: Name,
+}
+
+impl SubscriptionRef<'_> {
+    /// Copies the names.
+    pub fn to_id(self) -> SubscriptionId {
+        SubscriptionId {
+            tenant: self.tenant.clone(),
+            topic: self.topic.clone(),
+            subscription: self.subscription.clone(),
+        }
+    }
+}
+
+impl SubscriptionId {
+    /// Borrows the names.
+    pub fn as_ref(&self) -> SubscriptionRef<'_> {
+        SubscriptionRef { tenant: &self.tenant, topic: &self.topic, subscription: &self.subscription }
+    }
+}

@@ -31,6 +31,11 @@ pub enum Filter {
 }
 
 impl Filter {
+    /// Tells whether the message matches.
+    pub fn matches(&self, message: &Message) -> bool {
+        self.admits(message).0
+    }
+
     /// Tells whether the message matches, and how many steps that took. A missing attribute matches no text.
     pub(crate) fn admits(&self, message: &Message) -> (bool, usize) {
         let (headers, bytes) = message.texts();

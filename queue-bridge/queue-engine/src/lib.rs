@@ -46,10 +46,10 @@ mod state_file;
 mod subscription;
 mod topic;
 
-pub use administration::{NotedSubscription, Page, PageSize, SubscriptionView, TopicPosition, TopicView};
+pub use administration::{Page, PageSize, SubscriptionView, TopicPosition, TopicView};
 pub use clocks::When;
 pub use dead_letters::{DeadLetter, Redriven, Selected};
-pub use engine::{Engine, OnReady, SubscriptionRef, UnreadGroup, WhenDurable};
+pub use engine::{Engine, OnReady, SubscriptionId, SubscriptionRef, UnreadGroup, WhenDurable};
 pub use error::QueueError;
 pub use filter::Filter;
 pub use message::{HeaderValue, Message, NewMessage};

@@ -34,6 +34,8 @@ const SOURCE: &str = "ce-source";
 pub enum HeaderValue {
     /// A text.
     Text(String),
+    /// Bytes that are not UTF-8, which a header of Kafka may hold.
+    Bytes(Vec<u8>),
     /// A value of AMQP 0-9-1 that is no text: its type letter and its bytes, passed on unchanged.
     Amqp {
         /// The letter of its type.
@@ -94,8 +96,11 @@ type StoredHeader<'m> = (&'m str, u8, &'m [u8]);
 pub struct Message(Bytes);
 
 impl NewMessage {
-    /// Its length as it is stored.
-    pub(crate) fn check(&self) -> Result<u64, QueueError> {
+    /// Returns its length in bytes as it is stored.
+    ///
+    /// # Errors
+    /// When a field, the headers or the payload exceed their limit.
+    pub fn check(&self) -> Result<u64, QueueError> {
         let texts = [
             ("id", self.id.as_str()),
             ("ordering key", self.ordering_key.as_deref().unwrap_or_default()),
@@ -127,7 +132,7 @@ impl NewMessage {
     pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
         let source = self.headers.iter().find_map(|(name, value)| match value {
             HeaderValue::Text(text) if name.eq_ignore_ascii_case(SOURCE) => Some(text.as_str()),
-            HeaderValue::Text(_) | HeaderValue::Amqp { .. } => None,
+            HeaderValue::Text(_) | HeaderValue::Bytes(_) | HeaderValue::Amqp { .. } => None,
         });
         self.is_id_idempotent.then(|| Fingerprint::of(source.unwrap_or_default(), &self.id, &self.payload))
     }
@@ -137,7 +142,16 @@ impl HeaderValue {
     fn tag(&self) -> u8 {
         match self {
             HeaderValue::Text(_) => 0,
+            HeaderValue::Bytes(_) => 1,
             HeaderValue::Amqp { tag, .. } => *tag,
+        }
+    }
+
+    /// The value, if it is a text.
+    pub fn text(&self) -> Option<&str> {
+        match self {
+            HeaderValue::Text(text) => Some(text),
+            HeaderValue::Bytes(_) | HeaderValue::Amqp { .. } => None,
         }
     }
 
@@ -145,7 +159,7 @@ impl HeaderValue {
     pub fn bytes(&self) -> &[u8] {
         match self {
             HeaderValue::Text(text) => text.as_bytes(),
-            HeaderValue::Amqp { bytes, .. } => bytes,
+            HeaderValue::Bytes(bytes) | HeaderValue::Amqp { bytes, .. } => bytes,
         }
     }
 }
@@ -225,6 +239,38 @@ fn length_of_first(messages: &[u8]) -> Option<usize> {
 }
 
 impl Message {
+    /// Encodes a message that a broker holds, without its delay and its expiry.
+    ///
+    /// Any client of the broker may have published it, so texts are cut to [`FIELD_BYTES_MAX`] instead of refused.
+    pub fn of_broker(mut message: NewMessage, sequence: u64, published_at: Timestamp) -> Message {
+        message.headers.truncate(u16::MAX.into());
+        let names = message.headers.iter_mut().map(|(name, _)| name);
+        let mut length = FIXED_BYTES + message.payload.len();
+        for text in names.chain([&mut message.id, &mut message.content_type]).chain(&mut message.ordering_key) {
+            text.truncate(text.floor_char_boundary(FIELD_BYTES_MAX));
+            length += text.len();
+        }
+        length += message.headers.iter().map(|(_, value)| 8 + value.bytes().len()).sum::<usize>();
+        let mut encoded = Encoded::with_capacity(length as u64);
+        let now = Now { wall: published_at, steady: published_at };
+        encoded.push(&NewMessage { not_before: None, expires_at: None, ..message }, now);
+        Message(encoded.place(0, std::iter::once(Some(sequence))))
+    }
+
+    /// The same message to publish again, without a delay, an expiry or an idempotency key.
+    pub fn to_new(&self) -> NewMessage {
+        NewMessage {
+            id: self.id().to_owned(),
+            is_id_idempotent: false,
+            ordering_key: self.ordering_key().map(str::to_owned),
+            content_type: self.content_type().to_owned(),
+            headers: self.headers(),
+            payload: self.payload(),
+            not_before: None,
+            expires_at: None,
+        }
+    }
+
     /// The messages that [`Encoded::place`] returned.
     pub(crate) fn each_placed(mut bytes: Bytes) -> impl Iterator<Item = Message> {
         std::iter::from_fn(move || length_of_first(&bytes).map(|length| Message(bytes.split_to(length))))
@@ -361,6 +407,7 @@ impl Message {
         let (headers, _) = self.walk().unwrap_or_default();
         let value = |tag: u8, bytes: &[u8]| match tag {
             0 => HeaderValue::Text(String::from_utf8_lossy(bytes).into_owned()),
+            1 => HeaderValue::Bytes(bytes.to_vec()),
             tag => HeaderValue::Amqp { tag, bytes: bytes.to_vec() },
         };
         headers.into_iter().map(|(name, tag, bytes)| (name.to_owned(), value(tag, bytes))).collect()
@@ -390,7 +437,8 @@ impl Message {
         self.walk().map(|(_, begin)| self.0.slice(begin..)).unwrap_or_default()
     }
 
-    pub(crate) fn key_hash(&self) -> u64 {
+    /// A hash of its ordering key; 0 if it has none.
+    pub fn key_hash(&self) -> u64 {
         // 0 means no key; one key in 2^64 shares the hash 1 with another, which only orders them.
         self.ordering_key().map_or(0, |key| xxh3_64(key.as_bytes()).max(1))
     }

@@ -37,6 +37,19 @@ pub struct PullRequest {
     pub lease: Option<Duration>,
 }
 
+impl PullRequest {
+    /// Validates the request.
+    ///
+    /// # Errors
+    /// When its lease is zero or too long.
+    pub fn check(&self) -> Result<(), QueueError> {
+        if self.lease.is_some_and(|lease| lease.is_zero() || lease > LEASE_MAX) {
+            return Err(QueueError::Invalid("a lease must be between 1 ms and 12 hours".to_owned()));
+        }
+        Ok(())
+    }
+}
+
 /// A message leased to a consumer.
 #[derive(Debug, Clone)]
 pub struct Delivery {
@@ -94,6 +107,14 @@ impl Engine {
         }
     }
 
+    /// The number of an existing subscription.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub fn subscription_number(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionNumber, QueueError> {
+        self.shared.lock().subscription_id(&of).map(SubscriptionNumber)
+    }
+
     /// Makes a subscription whose cursor stands at `next`, or changes the settings of the one that is there.
     pub(crate) fn make_subscription(
         &self,
@@ -130,9 +151,7 @@ impl Engine {
         request: PullRequest,
         done: WhenDurable,
     ) -> Result<Pulled, QueueError> {
-        if request.lease.is_some_and(|lease| lease.is_zero() || lease > LEASE_MAX) {
-            return Err(QueueError::Invalid("a lease must be between 1 ms and 12 hours".to_owned()));
-        }
+        request.check()?;
         let now = self.shared.now();
         let mut state = self.shared.lock();
         let known = state.subscriptions.get(&subscription.0).ok_or_else(gone)?;

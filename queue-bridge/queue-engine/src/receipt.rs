@@ -20,6 +20,18 @@ pub struct Receipt {
     pub(crate) run_id: u64,
 }
 
+impl Receipt {
+    /// A receipt for the `delivery`th delivery of a message that a broker gave to a session under `tag`.
+    pub fn of_session(session: u64, tag: u64, delivery: u32) -> Receipt {
+        Receipt { subscription: 0, sequence: tag, delivery, epoch: 0, run_id: session }
+    }
+
+    /// The tag and the delivery, if [`Receipt::of_session`] made the receipt for this session.
+    pub fn in_session(self, session: u64) -> Option<(u64, u32)> {
+        (self == Receipt::of_session(session, self.sequence, self.delivery)).then_some((self.sequence, self.delivery))
+    }
+}
+
 impl fmt::Display for Receipt {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{:x}-{:x}-{:x}", self.subscription, self.sequence, self.delivery)?;

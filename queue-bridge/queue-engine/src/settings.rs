@@ -101,7 +101,11 @@ impl Default for SubscriptionSettings {
 }
 
 impl SubscriptionSettings {
-    pub(crate) fn check(&self) -> Result<(), QueueError> {
+    /// Validates the settings.
+    ///
+    /// # Errors
+    /// [`QueueError::Invalid`], naming the setting and its limits.
+    pub fn check(&self) -> Result<(), QueueError> {
         let refused = |text: &str| Err(QueueError::Invalid(text.to_owned()));
         if self.attempts_max == 0 {
             return refused("at least one attempt is needed");
@@ -125,7 +129,7 @@ impl SubscriptionSettings {
 
     /// The pause after `attempts` attempts: doubled each time, within the bounds, and up to a fifth shorter, so that
     /// messages that failed together do not return together. `lot` determines the jitter.
-    pub(crate) fn backoff(&self, attempts: u32, lot: u64) -> Duration {
+    pub fn backoff(&self, attempts: u32, lot: u64) -> Duration {
         let doubled =
             self.backoff_min.saturating_mul(1_u32.checked_shl(attempts.saturating_sub(1)).unwrap_or(u32::MAX));
         let pause = doubled.min(self.backoff_max);

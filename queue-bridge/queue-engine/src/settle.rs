@@ -44,6 +44,23 @@ pub enum Action {
     },
 }
 
+impl Action {
+    /// Validates the action.
+    ///
+    /// # Errors
+    /// When its lease or its delay is too long.
+    pub fn check(&self) -> Result<(), QueueError> {
+        match self {
+            Action::Extend(time) | Action::Nack { delay: Some(time), .. } | Action::Postpone { delay: time, .. }
+                if *time > LEASE_MAX =>
+            {
+                Err(QueueError::Invalid("a lease or a delay may be at most 12 hours".to_owned()))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 /// What became of one receipt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Settled {
@@ -67,15 +84,7 @@ impl Engine {
         done: WhenDurable,
     ) -> Result<Vec<Settled>, QueueError> {
         let now = self.shared.now();
-        let is_too_long = |action: &Action| match action {
-            Action::Extend(time) | Action::Nack { delay: Some(time), .. } | Action::Postpone { delay: time, .. } => {
-                *time > LEASE_MAX
-            }
-            Action::Ack | Action::Nack { .. } | Action::Release | Action::Reject { .. } => false,
-        };
-        if actions.iter().any(|(_, action)| is_too_long(action)) {
-            return Err(QueueError::Invalid("a lease or a delay may be at most 12 hours".to_owned()));
-        }
+        actions.iter().try_for_each(|(_, action)| action.check())?;
         let mut state = self.shared.lock();
         let id = state.subscription_id(&of)?;
         let mut changes = Changes::new(&mut state, id);

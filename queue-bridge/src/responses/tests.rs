@@ -24,7 +24,7 @@ fn a_response_holds_its_memory_until_it_was_read_and_exactly_what_it_takes() {
 fn a_response_that_the_budget_has_no_room_for_is_refused_and_may_be_requested_again() {
     let budget = MemoryBudget::new(100_000);
     let refused = wait(json(&budget, 200_000, "x".repeat(200_000))).map(drop).unwrap_err();
-    assert!(refused.class().is_retryable(), "{refused:?}");
+    assert!(refused.into_response().headers().contains_key(header::RETRY_AFTER));
     assert_eq!(budget.used_bytes(), 0);
 }
 

@@ -10,11 +10,11 @@ mod round_trips;
 
 use super::harness::Harness;
 use crate::QueueBridgeConfig;
-use crate::config::{ConsumeConfig, PublishConfig};
 use broker::Broker;
 use lapin::options::{BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Connection, ConnectionProperties};
+use queue_rabbitmq::routes::{ExportConfig, ImportConfig};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,15 +56,15 @@ fn routes(url: String) -> QueueBridgeConfig {
     let mut config = QueueBridgeConfig::default();
     let text = |text: &str| text.to_owned();
     config.rabbitmq.url = url;
-    config.rabbitmq.consume = vec![ConsumeConfig { queue: text("in"), topic: text("orders"), tenant: text("default") }];
-    let publish = |topic: &str, exchange: &str, routing_key: &str| PublishConfig {
+    config.rabbitmq.import = vec![ImportConfig { queue: text("in"), topic: text("orders"), tenant: text("default") }];
+    let publish = |topic: &str, exchange: &str, routing_key: &str| ExportConfig {
         topic: text(topic),
         tenant: text("default"),
         exchange: text(exchange),
         routing_key: text(routing_key),
         subscription: text("rabbitmq"),
     };
-    config.rabbitmq.publish = vec![publish("mails", "", "out"), publish("lost", "amq.direct", "nobody")];
+    config.rabbitmq.export = vec![publish("mails", "", "out"), publish("lost", "amq.direct", "nobody")];
     config
 }
 

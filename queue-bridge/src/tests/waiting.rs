@@ -1,19 +1,8 @@
 //! Pulls that wait: woken by a publish, by a lease that ends, and by a stop.
 
 use super::harness::Harness;
-use crate::config::RabbitMqConfig;
-use crate::limits::{WAIT_MAX, WAITING_PULLS_MAX};
-use crate::pull::next_messages;
-use crate::rabbitmq::status::BrokerRoutes;
-use crate::routes::ApiState;
-use crate::tenant_shares::TenantShares;
-use crate::traces::Traces;
-use crate::waiters::Waiters;
-use basics::{GIB, MemoryBudget, OsDisk, TenantName};
-use queue_engine::{EngineEnvironment, EngineSettings, PullRequest, SubscriptionRef};
+use crate::limits::WAIT_MAX;
 use serde_json::{Value, json};
-use service::SystemClock;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 use testkit::{DEADLINE, eventually};
@@ -88,41 +77,4 @@ fn a_stop_completes_waiting_pulls() {
     bridge.stop();
     assert!(waiting.join().unwrap().is_empty());
     assert!(begun.elapsed() < WAIT_MAX);
-}
-
-#[test]
-fn a_consumer_of_the_bridge_waits_also_when_callers_take_all_places() {
-    let dir = tempfile::tempdir().unwrap();
-    let (clock, budget) = (Arc::new(SystemClock::new()), MemoryBudget::new(GIB));
-    let environment = EngineEnvironment {
-        disk: Arc::new(OsDisk),
-        clock: clock.clone(),
-        budget: budget.clone(),
-        salt_seed: 7,
-        run_id: 1,
-        on_ready: Box::new(|_| ()),
-    };
-    let opened = queue_engine::open(EngineSettings::new(dir.path()), environment).unwrap();
-    let waiters = Arc::new(Waiters::new());
-    let state = ApiState {
-        engine: opened.engine,
-        waiters,
-        clock: clock.clone(),
-        shares: Arc::new(TenantShares::new(&budget, 1)),
-        budget,
-        traces: Arc::new(Traces::new(clock)),
-        broker_routes: Arc::new(BrokerRoutes::new(&RabbitMqConfig::default())),
-        allows_private_webhooks: false,
-    };
-    let taken = state.waiters.places.try_acquire_many(WAITING_PULLS_MAX.try_into().unwrap()).unwrap();
-    let (tenant, name) = (TenantName::default_tenant(), "orders".parse().unwrap());
-    let of = SubscriptionRef { tenant: &tenant, topic: &name, subscription: &name };
-    let subscription = state.engine.subscribe(of).unwrap();
-    let request = PullRequest { messages_max: 1, bytes_max: 1, lease: None };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let begun = Instant::now();
-    let wait = Duration::from_millis(200);
-    let found = runtime.block_on(next_messages(&state, &tenant, subscription, request, wait)).unwrap();
-    assert!(found.is_empty() && begun.elapsed() >= wait, "{:?}", begun.elapsed());
-    drop(taken);
 }

@@ -66,8 +66,8 @@ impl Refusers {
     pub(super) fn broker_config(&self) -> serde_json::Value {
         json!({
             "url": self.broker.url(),
-            "publish": [{ "tenant": "good", "topic": "witness", "routing_key": "through" }],
-            "consume": [{ "tenant": "good", "queue": "through", "topic": "returned" }],
+            "export": [{ "tenant": "good", "topic": "witness", "routing_key": "through" }],
+            "import": [{ "tenant": "good", "queue": "through", "topic": "returned" }],
         })
     }
 

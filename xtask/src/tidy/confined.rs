@@ -23,9 +23,9 @@ const CONFINED: &[(&str, AllowedIn)] = &[
     ("parquet", AllowedIn::Crates(&["engine"])),
     ("arrow", AllowedIn::Crates(&["engine", "record-store", "filter", "executor", "insights"])),
     ("mlua", AllowedIn::Crates(&["cache-scripts"])),
-    ("redis", AllowedIn::Crates(&["cache-proxy", "queue-bridge"])),
-    ("lapin", AllowedIn::Crates(&["queue-bridge"])),
-    ("async-nats", AllowedIn::Crates(&["queue-bridge"])),
+    ("redis", AllowedIn::Crates(&["cache-proxy"])),
+    ("lapin", AllowedIn::Crates(&["queue-rabbitmq"])),
+    ("rdkafka", AllowedIn::Crates(&["queue-kafka"])),
     (
         "axum",
         AllowedIn::Crates(&[

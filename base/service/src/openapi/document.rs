@@ -10,6 +10,7 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 
 /// What a document says about its API as a whole.
 #[derive(Debug, Clone, Copy)]
@@ -41,11 +42,13 @@ impl Document {
         // Only recursive request types have definitions.
         let mut schemas = generators.requests.take_definitions(true);
         schemas.extend(generators.responses.take_definitions(true));
+        let tags: BTreeSet<&str> = operations.iter().filter_map(|operation| Some(operation.name.as_ref()?.0)).collect();
         let token =
             "A token with the scope of the operation. None is needed on loopback unless credentials are configured.";
         json!({
             "openapi": "3.1.0",
             "info": { "title": self.title, "version": "1", "description": self.description },
+            "tags": Vec::from_iter(tags.into_iter().map(|tag| json!({ "name": tag }))),
             "paths": paths,
             "components": {
                 "schemas": schemas,
@@ -69,6 +72,10 @@ struct Generators {
 impl Generators {
     fn operation(&mut self, operation: &Operation) -> Value {
         let mut out = json!({ "summary": operation.summary, "responses": self.responses(operation) });
+        if let Some((tag, id)) = &operation.name {
+            out["tags"] = json!([tag]);
+            out["operationId"] = json!(id);
+        }
         if !operation.description.is_empty() {
             out["description"] = json!(operation.description);
         }

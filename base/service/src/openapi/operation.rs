@@ -16,6 +16,8 @@ pub struct Operation {
     pub(super) method: Method,
     pub(super) path: String,
     pub(super) summary: &'static str,
+    /// Its tag and its `operationId`.
+    pub(super) name: Option<(&'static str, String)>,
     pub(super) description: String,
     /// `None` until the route table fills in its default.
     pub(super) access: Option<Access>,
@@ -82,6 +84,7 @@ impl Operation {
             method,
             path: path.to_owned(),
             summary,
+            name: None,
             description: String::new(),
             access: None,
             query_structs: Vec::new(),
@@ -112,6 +115,13 @@ impl Operation {
     /// Declares a `DELETE`.
     pub fn delete(path: &str, summary: &'static str) -> Operation {
         Operation::new(Method::DELETE, path, summary)
+    }
+
+    /// Sets the tag and the `operationId`, from which generators name a client's class and its method.
+    ///
+    /// The id is in snake case, begins with a verb, and is unique in its document: `("messages", "pull_messages")`.
+    pub fn named(self, tag: &'static str, id: &str) -> Operation {
+        Operation { name: Some((tag, id.to_owned())), ..self }
     }
 
     /// Sets the text below the summary, in Markdown.

@@ -30,6 +30,8 @@ pub(crate) fn possible_lines(
     if candidates.is_empty() || !lines.has_any(rows()) {
         return Ok(candidates);
     }
+    // `columns_of` may read a skeleton for every row, and a query calls it once for each term.
+    guard.check()?;
     let mut searched = memo.lines(opened);
     let columns = lines.columns_of(rows()) & !searched.columns;
     if columns != 0 || searched.found.is_none() {

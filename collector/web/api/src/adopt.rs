@@ -55,6 +55,7 @@ where
     Option<Arc<dyn Adopter>>: FromRef<S>,
 {
     let operation = Operation::post("/api/v1/collectors/adopt", "Adopts a collector that has left")
+        .named("admin", "adopt_collector")
         .description(
             "This collector then seals, expires and deletes the other one's data, also after restarts. A collector that has not \
              stopped cleanly is first watched for up to 15 seconds. `outrigger data adopt NAME --url URL` calls this.",

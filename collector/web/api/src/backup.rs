@@ -23,6 +23,7 @@ where
     Arc<DataBackup>: FromRef<S>,
 {
     let operation = Operation::post("/api/v1/backup", "Backs up all data on the collector's own disk")
+        .named("admin", "create_backup")
         .description(
             "The backup holds everything acknowledged before the request, for all tenants. It is made of hard links in `backups` \
              in the data directory, so it takes almost no time or space. `outrigger data backup DIR` calls this and moves the \

@@ -46,6 +46,7 @@ where
     Option<Arc<dyn BucketCollectors>>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/collectors", "The collectors that share the bucket")
+        .named("admin", "list_collectors")
         .json::<Collectors>(200, "The collectors, with their state and stored data.")
         .errors(&[503]);
     routes.add(operation, show);

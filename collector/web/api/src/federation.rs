@@ -24,6 +24,7 @@ const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 pub(crate) fn declare(routes: &mut Routes) {
     let operation =
         Operation::get("/metrics/fleet", "The latest value of each series that services sent, for scraping")
+            .named("prometheus", "scrape_fleet_metrics")
             .text(200, "text/plain", "Prometheus' text format.")
             .text(200, "application/openmetrics-text", "OpenMetrics, if the Accept header asks for it.")
             .text(

@@ -47,6 +47,7 @@ where
     Option<Arc<IncidentFile>>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/findings", "Problems detected in a time range")
+        .named("analysis", "list_findings")
         .description(
             "The range is compared with an equally long period before it, of at least an hour. Each finding has \
              counts and a query `q` for its records. Problems that also occur in the baseline are not reported. \

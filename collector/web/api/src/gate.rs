@@ -48,6 +48,7 @@ struct GateParams {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/gate", "Whether a new version is worse than the previous one")
+        .named("analysis", "check_gate")
         .description(
             "Compares failures, durations and calls for each operation, messages of level warn or above, and what \
              callers saw. Polling does not cause false alarms. The status is 200 for every verdict.",

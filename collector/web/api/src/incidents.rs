@@ -23,6 +23,7 @@ where
     Option<Arc<IncidentFile>>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/incident/file", "Saves a time range as an incident file")
+        .named("analysis", "export_incident")
         .description(
             "The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` opens \
              it in the web UI. A range that exceeds the timeout or memory limit of one query is refused.",
@@ -30,6 +31,7 @@ where
         .text(200, MEDIA_TYPE, "The file: a tar archive, compressed with zstd.");
     routes.add(operation.query::<SaveParams>().errors(&[400, 503]), save);
     let operation = Operation::get("/api/v1/incident", "The incident file that this server shows")
+        .named("analysis", "get_incident")
         .json::<IncidentSummary>(200, "The server was started by `outrigger incident open`.")
         .errors(&[404]);
     routes.add(operation, describe);

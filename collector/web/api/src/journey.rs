@@ -23,6 +23,7 @@ use std::collections::BTreeSet;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/traces/{trace_id}/journey", "The path of a request, step by step")
+        .named("traces", "get_trace_journey")
         .json::<Journey>(200, "The trace, the traces that it links to, and the traces that link to it.")
         .errors(&[400, 404, 503]);
     routes.add(operation, show);

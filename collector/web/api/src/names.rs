@@ -74,6 +74,7 @@ where
     Arc<NameIndexes>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/names", "Finds names by prefix, tolerating typos")
+        .named("search", "find_names")
         .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
         .query::<NamesParams>()
         .json::<Names>(200, "The names that match, best first.")

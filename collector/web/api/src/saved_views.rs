@@ -63,11 +63,13 @@ where
 {
     const PATH: &str = "/api/v1/views";
     let operation = Operation::get(PATH, "The saved views of the caller's tenant")
+        .named("views", "list_views")
         .json::<ViewList<'_>>(200, "All views, by name.")
         .errors(&[404, 500, 503]);
     routes.add(operation, list);
 
     let operation = Operation::post(PATH, "Saves, replaces or renames a view")
+        .named("views", "save_view")
         .description(
             "A view is a named web UI path, shared within a tenant. It is durable before the response is sent.",
         )
@@ -77,6 +79,7 @@ where
     routes.add(operation, save);
 
     let operation = Operation::delete(PATH, "Deletes a view")
+        .named("views", "delete_view")
         .query::<Named>()
         .json::<ViewList<'_>>(200, "The remaining views.")
         .errors(&[400, 404, 500, 503]);

@@ -48,6 +48,7 @@ const SERIES_BUCKETS_MAX: u32 = 1_500;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/services", "Requests, errors and durations of each service")
+        .named("services", "list_services")
         .description("A request is a span of kind server or consumer, or a span without a parent. A sidecar's span is one only if \
              the service itself reports none for it. `q` selects spans.")
         .json::<Services<'_>>(200, "The services.")
@@ -56,21 +57,24 @@ pub(crate) fn declare(routes: &mut Routes) {
 
     let operation =
         Operation::get("/api/v1/services/series", "Requests, errors and durations of each service over time")
+            .named("services", "get_service_series")
             .json::<ServiceSeries<'_>>(
-            200,
-            "Where a service and its sidecar both report, the one that saw more requests counts.",
-        );
+                200,
+                "Where a service and its sidecar both report, the one that saw more requests counts.",
+            );
     add_query(routes, operation.errors(QUERY_ERRORS), "series", series);
 
     let operation = Operation::get(
         "/api/v1/services/{service}/operations",
         "Requests, errors and durations of each operation of a service",
     )
+    .named("services", "list_service_operations")
     .query::<ServicesParams>()
     .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
     routes.add(operation.errors(QUERY_ERRORS), get_operations);
 
     let operation = Operation::get("/api/v1/services/graph", "The service graph")
+        .named("services", "get_service_graph")
         .json::<ServiceGraph<'_>>(200, "Services, with the databases, caches, queues and servers that they call.")
         .examples(&[Example::new(
             "all",

@@ -61,12 +61,14 @@ const EXAMPLE: Example =
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/traces/search", "Traces with a matching span")
+        .named("traces", "search_traces")
         .json::<Traces<'_>>(200, "The traces.")
         .examples(&[EXAMPLE])
         .errors(QUERY_ERRORS);
     add_query(routes, operation, "traces", search);
 
     let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, regardless of its age")
+        .named("traces", "get_trace")
         .query::<TraceParams>()
         .json::<Trace<SpanRecord<'_>, LogRecord<'_>, Source<'_>>>(
             200,

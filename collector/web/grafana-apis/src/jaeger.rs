@@ -77,18 +77,26 @@ struct JaegerDependency<'a> {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let get = |path, summary| Operation::get(path, summary).errors(&[503]);
-    let operation = get("/api/services", "Jaeger: the services that have spans");
+    let operation =
+        get("/api/services", "Jaeger: the services that have spans").named("jaeger", "list_jaeger_services");
     routes.add(operation.json::<Envelope<&str>>(200, "The names."), services);
-    let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service");
+    let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service")
+        .named("jaeger", "list_jaeger_operation_names");
     routes.add(operation.json::<Envelope<&str>>(200, "The names."), operation_names);
-    let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds");
+    let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds")
+        .named("jaeger", "list_jaeger_operations");
     let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
     add_query(routes, operation, "jaeger operations", operations);
-    let operation = get("/api/traces", "Jaeger: searches traces").json::<Envelope<JaegerTrace>>(200, "The traces.");
+    let operation = get("/api/traces", "Jaeger: searches traces")
+        .named("jaeger", "search_jaeger_traces")
+        .json::<Envelope<JaegerTrace>>(200, "The traces.");
     add_query(routes, operation.errors(&[404]), "jaeger traces", found);
-    let operation = get("/api/traces/{trace_id}", "Jaeger: one trace").json::<Envelope<JaegerTrace>>(200, "The trace.");
+    let operation = get("/api/traces/{trace_id}", "Jaeger: one trace")
+        .named("jaeger", "get_jaeger_trace")
+        .json::<Envelope<JaegerTrace>>(200, "The trace.");
     routes.add(operation.errors(&[400, 404]), trace);
-    let operation = get("/api/dependencies", "Jaeger: calls between services");
+    let operation =
+        get("/api/dependencies", "Jaeger: calls between services").named("jaeger", "list_jaeger_dependencies");
     let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
     add_query(routes, operation, "jaeger dependencies", calls);
     v3::declare(routes);

@@ -59,48 +59,63 @@ enum LokiRangeResult {
     Numbers(QueryResult),
 }
 
+/// A path relative to `/loki/api/v1/`, and the operation id of its GET.
+type Route = (&'static str, &'static str);
+
 type Work = fn(&QueryContext<'_>, &Request) -> Result<BufferedResponse, ApiError>;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let time = ("time", "Nanoseconds or seconds since 1970, or RFC 3339; now by default.");
-    add::<Success<QueryResult>>(routes, "query", "Loki: an instant query", &[QUERY, time], instant);
+    add::<Success<QueryResult>>(routes, ("query", "query_loki"), "Loki: an instant query", &[QUERY, time], instant);
     let direction =
         ("direction", "`backward` for the newest lines, which is the default, or `forward` for the oldest.");
     let parameters = [QUERY, START, END, SINCE, STEP, LIMIT, direction];
-    add::<Success<LokiRangeResult>>(routes, "query_range", "Loki: a range query", &parameters, range);
+    let route = ("query_range", "query_loki_range");
+    add::<Success<LokiRangeResult>>(routes, route, "Loki: a range query", &parameters, range);
     let selection = [SELECTOR, START, END, SINCE];
-    for path in ["labels", "label"] {
-        add::<Success<Vec<&str>>>(routes, path, "Loki: the labels of streams", &selection, listings::labels);
+    for route in [("labels", "list_loki_labels"), ("label", "list_loki_labels_legacy")] {
+        add::<Success<Vec<&str>>>(routes, route, "Loki: the labels of streams", &selection, listings::labels);
     }
-    add::<Success<Vec<&str>>>(routes, "label/{name}/values", "Loki: a label's values", &selection, listings::values);
+    let route = ("label/{name}/values", "list_loki_label_values");
+    add::<Success<Vec<&str>>>(routes, route, "Loki: a label's values", &selection, listings::values);
     let parameters = [("match[]", "A selector; may be repeated."), START, END, SINCE];
-    add::<Success<Vec<Labels<'_>>>>(routes, "series", "Loki: the matching streams", &parameters, listings::series);
-    add::<volume::LokiStats>(routes, "index/stats", "Loki: statistics for a selector", &selection, volume::stats);
+    let route = ("series", "list_loki_series");
+    add::<Success<Vec<Labels<'_>>>>(routes, route, "Loki: the matching streams", &parameters, listings::series);
+    let route = ("index/stats", "get_loki_stats");
+    add::<volume::LokiStats>(routes, route, "Loki: statistics for a selector", &selection, volume::stats);
     let parameters = [SELECTOR, START, END, SINCE, LIMIT, TARGETS, AGGREGATE, STEP];
     type Volumes<'a> = Success<volume::LokiVolumes<'a>>;
-    add::<Volumes<'_>>(routes, "index/volume", "Loki: bytes by labels", &parameters[..7], volume::total);
-    add::<Volumes<'_>>(routes, "index/volume_range", "Loki: bytes by labels and time", &parameters, volume::over_time);
+    let route = ("index/volume", "get_loki_volume");
+    add::<Volumes<'_>>(routes, route, "Loki: bytes by labels", &parameters[..7], volume::total);
+    let route = ("index/volume_range", "get_loki_volume_range");
+    add::<Volumes<'_>>(routes, route, "Loki: bytes by labels and time", &parameters, volume::over_time);
+    let route = ("detected_labels", "list_loki_detected_labels");
     let summary = "Loki: the labels of streams, and how many values each has";
-    add::<detected::DetectedLabels<'_>>(routes, "detected_labels", summary, &selection, detected::labels);
+    add::<detected::DetectedLabels<'_>>(routes, route, summary, &selection, detected::labels);
     let sample = [SELECTOR, START, END, SINCE, LIMIT, LINE_LIMIT];
+    let route = ("detected_fields", "list_loki_detected_fields");
     let summary = "Loki: the fields of the newest lines";
-    add::<detected::DetectedFields<'_>>(routes, "detected_fields", summary, &sample, detected::fields);
+    add::<detected::DetectedFields<'_>>(routes, route, summary, &sample, detected::fields);
+    let route = ("detected_field/{name}/values", "list_loki_detected_field_values");
     let summary = "Loki: a field's values in the newest lines";
-    add::<detected::DetectedValues<'_>>(routes, "detected_field/{name}/values", summary, &sample, detected::values);
+    add::<detected::DetectedValues<'_>>(routes, route, summary, &sample, detected::values);
     let parameters = [SELECTOR, START, END, SINCE, STEP];
-    add::<Success<Vec<patterns::LokiPattern>>>(routes, "patterns", "Loki: patterns", &parameters, patterns::patterns);
+    let route = ("patterns", "list_loki_patterns");
+    add::<Success<Vec<patterns::LokiPattern>>>(routes, route, "Loki: patterns", &parameters, patterns::patterns);
+    let route = ("drilldown-limits", "get_loki_drilldown_limits");
     let summary = "Loki: the limits that Logs Drilldown asks for";
-    add::<listings::DrilldownSettings>(routes, "drilldown-limits", summary, &[], listings::drilldown_limits);
+    add::<listings::DrilldownSettings>(routes, route, summary, &[], listings::drilldown_limits);
+    let route = ("status/buildinfo", "get_loki_build_info");
     let summary = "Loki: the version of this API";
-    add::<listings::LokiBuildInfo>(routes, "status/buildinfo", summary, &[], listings::build_info);
+    add::<listings::LokiBuildInfo>(routes, route, summary, &[], listings::build_info);
     tail::declare(routes);
 }
 
 /// Routes an endpoint for GET, and for POST with a form. `A` is its response.
-fn add<A: JsonSchema>(routes: &mut Routes, path: &'static str, summary: &'static str, all: &[Parameter], work: Work) {
-    for method in [Method::GET, Method::POST] {
+fn add<A: JsonSchema>(routes: &mut Routes, (path, id): Route, summary: &'static str, all: &[Parameter], work: Work) {
+    for (method, suffix) in [(Method::GET, ""), (Method::POST, "_by_post")] {
         let operation = operation(method, path, summary, all).json::<A>(200, "The result, in Loki's format.");
-        add_handler(routes, operation, path, work);
+        add_handler(routes, operation.named("loki", &format!("{id}{suffix}")), path, work);
     }
 }
 

@@ -62,6 +62,9 @@ const LOOKBACK: Parameter = ("lookback_delta", "How long a series keeps the valu
 const MATCH: Parameter = ("match[]", "A series selector; may be repeated.");
 const LIMIT: Parameter = ("limit", "Maximum number of results; 0 for no limit.");
 
+/// The prefixes of every path, each with its suffix for operation ids.
+const PREFIXES: [(&str, &str); 2] = [("/api/v1", ""), ("/prometheus/api/v1", "_prefixed")];
+
 const GET: &[Method] = &[Method::GET];
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
@@ -76,24 +79,40 @@ struct Endpoint {
 pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     let endpoint = |methods, path, summary, parameters| Endpoint { methods, path, summary, parameters };
     let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now by default."), LOOKBACK];
-    endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time)
-        .add::<response::QueryResult, _>(routes, queries::instant);
+    endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time).add::<response::QueryResult, _>(
+        routes,
+        "query_prometheus",
+        queries::instant,
+    );
     let steps =
         &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps by default."), LOOKBACK];
-    endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
-        .add::<response::QueryResult, _>(routes, queries::range);
+    endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps).add::<response::QueryResult, _>(
+        routes,
+        "query_prometheus_range",
+        queries::range,
+    );
     endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
-        .add::<Vec<exemplars::SeriesExemplars<'_>>, _>(routes, exemplars::exemplars);
+        .add::<Vec<exemplars::SeriesExemplars<'_>>, _>(routes, "query_prometheus_exemplars", exemplars::exemplars);
     let selection = &[MATCH, START, END, LIMIT];
     endpoint(GET_OR_POST, "series", "Prometheus: the labels of the matching series", selection)
-        .add::<Vec<Labels<'_>>, _>(routes, listings::series);
-    endpoint(GET_OR_POST, "labels", "Prometheus: label names", selection).add::<Vec<&str>, _>(routes, listings::labels);
-    endpoint(GET_OR_POST, "label/{name}/values", "Prometheus: the values of a label", selection)
-        .add::<Vec<&str>, _>(routes, listings::label_values);
+        .add::<Vec<Labels<'_>>, _>(routes, "list_prometheus_series", listings::series);
+    endpoint(GET_OR_POST, "labels", "Prometheus: label names", selection).add::<Vec<&str>, _>(
+        routes,
+        "list_prometheus_labels",
+        listings::labels,
+    );
+    endpoint(GET_OR_POST, "label/{name}/values", "Prometheus: the values of a label", selection).add::<Vec<&str>, _>(
+        routes,
+        "list_prometheus_label_values",
+        listings::label_values,
+    );
     endpoint(GET, "metadata", "Prometheus: type, help and unit of metrics", &[("metric", "Only this metric."), LIMIT])
-        .add::<listings::MetadataByName, _>(routes, listings::metadata);
-    endpoint(GET, "status/buildinfo", "Prometheus: the version of this API", &[])
-        .add::<listings::BuildInfo, _>(routes, listings::build_info);
+        .add::<listings::MetadataByName, _>(routes, "get_prometheus_metadata", listings::metadata);
+    endpoint(GET, "status/buildinfo", "Prometheus: the version of this API", &[]).add::<listings::BuildInfo, _>(
+        routes,
+        "get_prometheus_build_info",
+        listings::build_info,
+    );
     let of_rules = &[
         ("type", "`alert` or `record`."),
         ("rule_name[]", "Only rules of this name; may be repeated."),
@@ -102,29 +121,39 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
         ("match[]", "Only rules whose own labels match this selector; may be repeated."),
         ("exclude_alerts", "`true` leaves out the active alerts."),
     ];
-    endpoint(GET, "rules", "Prometheus: rules and their state", of_rules)
-        .add::<rules::RuleGroups<'_>, _>(routes, rules::rules);
-    endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(routes, rules::alerts);
+    endpoint(GET, "rules", "Prometheus: rules and their state", of_rules).add::<rules::RuleGroups<'_>, _>(
+        routes,
+        "list_prometheus_rules",
+        rules::rules,
+    );
+    endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(
+        routes,
+        "list_prometheus_alerts",
+        rules::alerts,
+    );
     delete::declare_of_prometheus(routes);
 }
 
 impl Endpoint {
-    /// Routes it under both prefixes. `D` is the `data` of its response.
+    /// Routes it under both prefixes. `D` is the `data` of its response, and `id` names its GET under `/api/v1`.
     fn add<D: JsonSchema, T: 'static>(
         &self,
         routes: &mut Routes<GrafanaState>,
+        id: &str,
         handler: impl Handler<T, GrafanaState>,
     ) {
-        for operation in self.operations() {
+        for operation in self.operations(id) {
             routes.add(operation.json::<Success<D>>(200, "The result, in Prometheus' format."), handler.clone());
         }
     }
 
-    fn operations(&self) -> Vec<Operation> {
+    fn operations(&self, id: &str) -> Vec<Operation> {
         let mut operations = Vec::new();
-        for prefix in ["/api/v1", "/prometheus/api/v1"] {
+        for (prefix, prefix_suffix) in PREFIXES {
             for method in self.methods {
+                let method_suffix = if method == Method::POST { "_by_post" } else { "" };
                 let mut operation = Operation::new(method.clone(), &format!("{prefix}/{}", self.path), self.summary)
+                    .named("prometheus", &format!("{id}{prefix_suffix}{method_suffix}"))
                     .json::<PrometheusErrorBody>(400, "A parameter is invalid.")
                     .json::<PrometheusErrorBody>(422, "The query cannot be evaluated.")
                     .json::<PrometheusErrorBody>(503, "The query timed out, or the collector is overloaded.");

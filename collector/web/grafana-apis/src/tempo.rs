@@ -44,17 +44,21 @@ struct Progress {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/tempo/api/echo", "Tempo: tests the connection");
+    let operation = Operation::get("/tempo/api/echo", "Tempo: tests the connection").named("tempo", "ping_tempo");
     routes.add(operation.text(200, "text/plain", "`echo`"), async |_: Access| "echo");
-    let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version of this API");
+    let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version of this API")
+        .named("tempo", "get_tempo_build_info");
     let info = async |_: Access| {
         Json(BuildInfo { version: TEMPO_VERSION, branch: "outrigger", revision: env!("CARGO_PKG_VERSION") })
     };
     routes.add(operation.json::<BuildInfo>(200, "The version."), info);
-    for path in ["/tempo/api/metrics/query", "/tempo/api/metrics/query_range"] {
+    for (path, id) in [
+        ("/tempo/api/metrics/query", "query_tempo_metrics"),
+        ("/tempo/api/metrics/query_range", "query_tempo_metrics_range"),
+    ] {
         let operation =
             Operation::get(path, "Tempo: TraceQL metrics (not supported; the error suggests an alternative)");
-        routes.add(operation.errors(&[400]), async |_: Access| {
+        routes.add(operation.named("tempo", id).errors(&[400]), async |_: Access| {
             ApiError::parameter("q", traceql::unsupported(0..0, "metrics").message)
         });
     }

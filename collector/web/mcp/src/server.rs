@@ -89,6 +89,7 @@ pub fn operations() -> Vec<Operation> {
 fn table() -> Routes<McpState> {
     let mut routes = Routes::new(Scope::Query);
     let operation = Operation::post(PATH, "The Model Context Protocol, for agents")
+        .named("meta", "call_mcp")
         .description(
             "Stateless streamable HTTP: each JSON-RPC request gets one JSON response. All tools are read-only.",
         )

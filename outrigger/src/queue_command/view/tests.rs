@@ -36,7 +36,7 @@ fn a_route_shows_what_it_moved_refused_and_waits_for() {
         json!({ "route": "in -> orders", "open": true, "moved": 9, "refused": 1, "parked": 1 }),
         json!({ "route": "mails -> /out", "open": false, "moved": 0, "refused": 0, "parked": 0, "waiting_for": "no route to host" }),
     ];
-    let shown = routes(&fields.map(|route| completed(json!({ "direction": "consume", "topic": "t" }), route)));
+    let shown = routes(&fields.map(|route| completed(json!({ "direction": "import", "topic": "t" }), route)));
     let wanted = "\
 route          open  moved  refused  parked  waiting for
 in -> orders   yes       9        1       1  -

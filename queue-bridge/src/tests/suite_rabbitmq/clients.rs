@@ -2,10 +2,10 @@
 
 use super::{Broker, on_channel};
 use crate::QueueBridgeConfig;
-use crate::config::{ConsumeConfig, PublishConfig};
 use crate::tests::harness::Harness;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
+use queue_rabbitmq::routes::{ExportConfig, ImportConfig};
 use serde_json::{Value, json};
 use std::process::Command;
 use std::sync::Arc;
@@ -16,8 +16,8 @@ fn bridge(broker: &Broker) -> Harness {
     let text = |text: &str| text.to_owned();
     let mut config = QueueBridgeConfig::default();
     config.rabbitmq.url = broker.url();
-    config.rabbitmq.consume = vec![ConsumeConfig { queue: text("in"), topic: text("orders"), tenant: text("default") }];
-    config.rabbitmq.publish = vec![PublishConfig {
+    config.rabbitmq.import = vec![ImportConfig { queue: text("in"), topic: text("orders"), tenant: text("default") }];
+    config.rabbitmq.export = vec![ExportConfig {
         topic: text("orders"),
         tenant: text("default"),
         exchange: text(""),

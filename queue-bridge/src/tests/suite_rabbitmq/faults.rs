@@ -7,7 +7,7 @@ use super::broker::Broker;
 use super::proxy::Proxy;
 use super::{REST, on_channel, routes};
 use crate::tests::harness::Harness;
-use futures_core::Stream;
+use futures_util::Stream;
 use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions, QueueBindOptions, QueueDeclareOptions,
     QueueDeleteOptions,

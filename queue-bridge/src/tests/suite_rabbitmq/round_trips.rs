@@ -20,9 +20,9 @@ fn bridge_from(broker: &Broker, topic: &str) -> Harness {
         }
     });
     let mut config = routes(broker.url());
-    config.rabbitmq.publish.truncate(1);
-    config.rabbitmq.publish[0].topic = topic.to_owned();
-    config.rabbitmq.publish[0].exchange = "amq.fanout".to_owned();
+    config.rabbitmq.export.truncate(1);
+    config.rabbitmq.export[0].topic = topic.to_owned();
+    config.rabbitmq.export[0].exchange = "amq.fanout".to_owned();
     Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, config)
 }
 

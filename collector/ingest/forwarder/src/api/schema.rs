@@ -52,9 +52,11 @@ pub(super) struct RetriedRequests {
 /// Lists the operations that [`ForwardApi`](super::ForwardApi) answers.
 pub fn operations() -> [Operation; 2] {
     let status = Operation::get(FORWARD_PATH, "Lists forwarding destinations and their refused requests")
+        .named("ingestion", "get_forwarding_status")
         .description("Refused requests are kept in the data directory for 30 days, up to 256 MiB per route.")
         .json::<ForwardStatus>(200, "All routes.");
     let retry = Operation::post(&format!("{FORWARD_PATH}/retry"), "Retries the refused requests of a destination")
+        .named("ingestion", "retry_forwarding")
         .description(
             "The requests are sent after those in flight. A request that is refused again is kept, with the new \
              reason.",

@@ -60,6 +60,7 @@ struct RuleFileText {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::post("/api/v1/rules/check", "Backtests alerting rules against stored data")
+        .named("alerts", "backtest_rules")
         .description("Shows when the alerts would have fired. Nothing is sent or stored.")
         .body::<RulesCheckParams>()
         .json::<RulesCheck<CheckedRule<'_>>>(200, "The alerts of some or all alerting rules.")

@@ -103,6 +103,7 @@ where
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/alerting", "Alerts with their rules, silences and receivers")
+        .named("alerts", "get_alerting_overview")
         .query::<AlertingParams>()
         .json::<Alerting<'_, Delivery, Matcher, ReceiverHealth>>(200, "The alerts of the caller's tenant.")
         .errors(&[400, 404, 503]);
@@ -111,6 +112,7 @@ where
 
 pub(crate) fn declare_curves(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/alerting/curves", "The values of a search rule over a time range")
+        .named("alerts", "get_rule_curves")
         .description("Each value covers one window. Records are counted by their timestamp.")
         .json::<SearchCurves<'_>>(200, "One series for each group of the search.");
     add_query(routes, operation, "search curves", curves);

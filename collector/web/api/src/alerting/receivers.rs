@@ -18,11 +18,13 @@ where
 {
     let operation =
         Operation::get("/api/v1/alerts/receivers", "Alertmanagers and webhooks, and the alerts they refused")
+            .named("alerts", "list_alert_receivers")
             .description("Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.")
             .json::<AlertReceiverList<AlertReceiver>>(200, "All receivers.");
     routes.add(operation.needs(Scope::Admin), show);
 
     let operation = Operation::post("/api/v1/alerts/retry", "Retries refused alerts")
+        .named("alerts", "retry_refused_alerts")
         .description(
             "Each alert is sent to the receiver that refused it. An alert that is refused again is kept, with the \
              new reason.",

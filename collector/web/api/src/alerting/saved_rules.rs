@@ -51,12 +51,14 @@ where
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/rules/saved", "The saved rules of the caller's tenant, as a rule file")
+        .named("alerts", "get_saved_rules")
         .query::<PlannedRule>()
         .json::<SavedRuleFile>(200, "The rules, and the receivers that a new rule would notify.")
         .errors(&[400, 404, 500, 503]);
     routes.add(operation, export);
 
     let operation = Operation::post("/api/v1/rules/saved/add", "Saves a search as an alerting rule")
+        .named("alerts", "save_rule")
         .description("The rule is durable before the response is sent, and is evaluated from then on.")
         .body::<NewRule>()
         .json::<RuleName>(200, "The rule is saved.")
@@ -64,6 +66,7 @@ where
     routes.add(operation.needs(Scope::Alerts), add);
 
     let operation = Operation::post("/api/v1/rules/saved/remove", "Removes a saved rule")
+        .named("alerts", "remove_saved_rule")
         .body::<RuleName>()
         .json::<RuleName>(200, "The rule is removed, and its alert is resolved.")
         .errors(&[400, 404, 413, 500, 503]);

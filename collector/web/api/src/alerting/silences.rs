@@ -25,6 +25,7 @@ where
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/silences", "The active silences of the caller's tenant")
+        .named("alerts", "list_silences")
         .json::<SilenceList<ShownSilence<Matcher>>>(
             200,
             "Silences created here and in the Alertmanagers, ordered by end time.",
@@ -33,6 +34,7 @@ where
     routes.add(operation, list);
 
     let operation = Operation::post("/api/v1/silences/add", "Creates a silence")
+        .named("alerts", "create_silence")
         .description("The silence is durable before the response is sent, and is then copied to each Alertmanager.")
         .body::<NewSilence>()
         .json::<AddedSilence>(200, "The silence is in effect.")
@@ -40,6 +42,7 @@ where
     routes.add(operation.needs(Scope::Alerts), add);
 
     let operation = Operation::post("/api/v1/silences/end", "Ends a silence now")
+        .named("alerts", "end_silence")
         .body::<SilenceId>()
         .json::<SilenceId>(200, "The silence has ended.")
         .errors(&[400, 404, 413, 500, 503]);

@@ -18,31 +18,41 @@ type AnyObject = Map<String, Value>;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let list = Operation::get(CACHES, "The cache-proxies that this collector can reach")
+        .named("bridges", "list_caches")
         .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.caches`, or else the one in this process.");
     routes.describe(list.needs(Scope::Cache));
     let get = |rest: &str, summary| Operation::get(&format!("{CACHES}/{{bridge}}/{rest}"), summary);
     for operation in [
-        get("overview", "Statistics of a cache since start-up: counts, memory, namespaces and latency"),
+        get("overview", "Statistics of a cache since start-up: counts, memory, namespaces and latency")
+            .named("bridges", "get_cache_overview"),
         get("hot", "The most used keys of a cache")
+            .named("bridges", "list_hot_cache_keys")
             .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default."),
-        get("key", "The type, TTL and value of a key").query_parameter("key", "The whole key, such as `user:7`."),
+        get("key", "The type, TTL and value of a key")
+            .named("bridges", "inspect_cache_key")
+            .query_parameter("key", "The whole key, such as `user:7`."),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Cache));
     }
 
     let list = Operation::get(QUEUES, "The queue-bridges that this collector can reach")
+        .named("bridges", "list_queues")
         .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.queues`, or else the one in this process.");
     routes.describe(list.needs(Scope::Queue));
     let topics = format!("{QUEUES}/{{bridge}}/topics");
     let dead_letters = format!("{topics}/{{topic}}/subscriptions/{{subscription}}/dead-letters");
     let post = |rest: &str, summary| Operation::post(&format!("{dead_letters}/{rest}"), summary).body::<AnyObject>();
     for operation in [
-        Operation::get(&topics, "The topics of a queue, with their subscriptions"),
+        Operation::get(&topics, "The topics of a queue, with their subscriptions")
+            .named("bridges", "list_queue_topics"),
         Operation::get(&dead_letters, "A page of the dead letters of a subscription")
+            .named("bridges", "list_dead_letters")
             .query_parameter("from", "The first sequence.")
             .query_parameter("limit", "Maximum number of dead letters: up to 1,000, and 100 by default."),
-        post("redrive", "Redrives dead letters, selected by `all`, `sequences` or `reason`"),
-        post("delete", "Deletes dead letters, selected by `all`, `sequences` or `reason`"),
+        post("redrive", "Redrives dead letters, selected by `all`, `sequences` or `reason`")
+            .named("bridges", "redrive_dead_letters"),
+        post("delete", "Deletes dead letters, selected by `all`, `sequences` or `reason`")
+            .named("bridges", "delete_dead_letters"),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Queue));
     }

@@ -42,9 +42,11 @@ const ROLES: [(StepRole, &str); 5] = [
 
 pub(super) fn declare(routes: &mut Routes) {
     let side = Operation::get("/api/v1/diff/side", "Summarises a service over a time range, for a comparison")
+        .named("analysis", "summarize_service")
         .json::<SideResponse>(200, "Counts of the service's requests, calls and log messages.");
     add_query(routes, side, "diff side", count);
     let diff = Operation::post("/api/v1/diff", "Compares two summaries of a service")
+        .named("analysis", "compare_service_summaries")
         .body::<DiffSides>()
         .json::<Diff>(200, "The significant changes.")
         .errors(QUERY_ERRORS);

@@ -28,6 +28,7 @@ struct FlaggerCall {
 
 pub(super) fn declare(routes: &mut Routes) {
     let operation = Operation::post("/api/v1/gate/flagger", "The deployment gate as a Flagger webhook")
+        .named("analysis", "check_gate_for_flagger")
         .description(
             "A hook of the type `rollback` sets `succeed_on: worse`, since Flagger rolls back when that hook succeeds.",
         )

@@ -18,6 +18,7 @@ use service::openapi::Operation;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/ingest/advice", "Instrumentation problems, and how to fix them")
+        .named("ingestion", "list_ingestion_advice")
         .description("Log records and spans are checked within the range; metrics as they are now.")
         .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
     add_query(routes, operation, "advice", answer);

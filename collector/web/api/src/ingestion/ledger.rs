@@ -19,6 +19,7 @@ use service::openapi::Operation;
 pub(crate) fn declare(routes: &mut Routes) {
     let operation =
         Operation::get("/api/v1/ingest", "The loss ledger: received = stored + rejected + dropped + in_flight")
+            .named("ingestion", "get_loss_ledger")
             .json::<IngestPage>(200, "The caller's tenant, or all tenants with scope admin.")
             .errors(&[503]);
     routes.add(operation, show);

@@ -16,6 +16,7 @@ use std::borrow::Cow;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/ingest/refused", "The newest refused requests, and how to fix each")
+        .named("ingestion", "list_refused_requests")
         .description(
             "At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example \
              for a missing token, is listed under the tenant `default`.",

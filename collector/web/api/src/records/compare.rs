@@ -65,6 +65,7 @@ const EXAMPLE: Example = Example::new(
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "compare"), "What a selection has in common")
+        .named("search", &format!("compare_{}", signal.name()))
         .description(
             "Compares a selection with the other matches of `q`. Select by `selected`, by `selected_start` and `selected_end`, \
              by both, or by `slowest`. The fields that `selected` names are left out.",
@@ -75,6 +76,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     add_query(routes, operation, "compare", compare);
     if signal == Signal::Spans {
         let operation = Operation::get(&signal_path(signal, "durations"), "Counts of spans, by time and duration")
+            .named("search", "get_span_durations")
             .json::<SpanDurations<'_>>(200, "Exact counts, in six duration buckets per power of ten.")
             .errors(QUERY_ERRORS);
         add_query(routes, operation, "durations", durations);

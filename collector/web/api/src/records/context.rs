@@ -1,7 +1,7 @@
 //! `GET /api/v1/logs/context`: the records around one.
 
 use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
-use crate::records::paths::{log_examples, signal_path};
+use crate::records::paths::{log_examples, signal_path, singular};
 use api_core::params::{flag, number};
 use api_core::query::{QUERY_ERRORS, QueryContext, add_query};
 use api_core::render;
@@ -61,6 +61,7 @@ const EXAMPLE: Example = Example::new(
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "context"), "The records around one record")
+        .named("search", &format!("get_{}_context", singular(signal)))
         .json::<Context<'_>>(200, "The record and its neighbours, regardless of the range of any search.")
         .examples(log_examples(signal, &[EXAMPLE]))
         .errors(QUERY_ERRORS)

@@ -78,6 +78,7 @@ struct Deletion {
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::post(&signal_path(signal, "delete"), "Deletes the matching records")
+        .named("admin", &format!("delete_{}", signal.name()))
         .description(
             "Once the response is sent, the records appear in no result, even after a crash. They are removed from \
              disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.",

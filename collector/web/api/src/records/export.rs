@@ -102,6 +102,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     );
     let operation =
         Operation::get(&signal_path(signal, "export"), "All matching records, newest first, as NDJSON or CSV")
+            .named("search", &format!("export_{}", signal.name()))
             .description(&description)
             .query::<ExportParams>()
             .text(200, NDJSON, "NDJSON has one record per line, as in a search, then a line with the key `summary`.")

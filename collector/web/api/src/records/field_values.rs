@@ -3,7 +3,7 @@
 //! Services of one name in two namespaces are two values.
 
 use crate::limits::VALUES_DEFAULT;
-use crate::records::paths::{log_examples, signal_path};
+use crate::records::paths::{log_examples, signal_path, singular};
 use api_core::limits::ROWS_MAX;
 use api_core::params;
 use api_core::params::{FilterParams, number};
@@ -44,6 +44,7 @@ const EXAMPLE: Example = Example::new(
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "field-values"), "The most frequent values of a field")
+        .named("search", &format!("list_{}_field_values", singular(signal)))
         .description("Counts are exact, like those of the pipe `top`. Records without the field are not counted.")
         .json::<FieldValues<AnyCell<'_>>>(200, "The values, most frequent first; ties are ordered by value.")
         .examples(log_examples(signal, &[EXAMPLE]))

@@ -1,7 +1,7 @@
 //! `GET /api/v1/logs/fields`: which fields the records that match have.
 
 use crate::limits::{FIELDS_DEFAULT, FIELDS_SAMPLE_MAX};
-use crate::records::paths::{log_examples, signal_path};
+use crate::records::paths::{log_examples, signal_path, singular};
 use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT};
 use api_core::params::{FilterParams, number};
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
@@ -34,6 +34,7 @@ const EXAMPLE: Example =
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation =
         Operation::get(&signal_path(signal, "fields"), "Fields of the matching records: names, types, counts")
+            .named("search", &format!("list_{}_fields", singular(signal)))
             .json::<Fields>(200, "The fields, most common first.")
             .examples(log_examples(signal, &[EXAMPLE]))
             .errors(QUERY_ERRORS);

@@ -1,7 +1,7 @@
 //! `GET /api/v1/logs/histogram`: how many records match, by time and level.
 
 use crate::limits::{BUCKETS_DEFAULT, BUCKETS_MAX};
-use crate::records::paths::{log_examples, signal_path};
+use crate::records::paths::{log_examples, signal_path, singular};
 use api_core::params::FilterParams;
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::response::BufferedResponse;
@@ -57,6 +57,7 @@ const ROUND_SECONDS: [u64; 17] =
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "histogram"), "Counts of matching records, by time and level")
+        .named("search", &format!("get_{}_histogram", singular(signal)))
         .json::<Histogram>(200, "Buckets in time order, empty ones included. Without `end` the range ends now.")
         .examples(log_examples(signal, &[EXAMPLE]))
         .errors(QUERY_ERRORS);

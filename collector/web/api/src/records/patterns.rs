@@ -2,7 +2,7 @@
 
 use crate::limits::{PATTERN_BUCKETS_DEFAULT, PATTERNS_DEFAULT, PATTERNS_MAX};
 use crate::records::histogram::{parse_interval, round_interval};
-use crate::records::paths::{log_examples, signal_path};
+use crate::records::paths::{log_examples, signal_path, singular};
 use api_core::limits::PATTERN_BUCKETS_MAX;
 use api_core::params::{FilterParams, number};
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
@@ -38,6 +38,7 @@ const EXAMPLE: Example =
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "patterns"), "Patterns of the matching messages, with trends")
+        .named("search", &format!("list_{}_patterns", singular(signal)))
         .description("A pattern is a message in which `<_>` replaces UUIDs and words with digits.")
         .json::<Patterns<'_, AnyRecord<'_>>>(
             200,

@@ -54,9 +54,13 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
             )
             .errors(QUERY_ERRORS)
     };
-    let get = Operation::get(&path, "Records, processed by pipes").query::<SearchParams>();
+    let get = Operation::get(&path, "Records, processed by pipes")
+        .named("search", &format!("query_{}", signal.name()))
+        .query::<SearchParams>();
     routes.add(responses(get, &[EXAMPLE]), by_get);
-    let post = Operation::post(&path, "A query, with the parameters as a JSON object").body::<SearchParams>();
+    let post = Operation::post(&path, "A query, with the parameters as a JSON object")
+        .named("search", &format!("query_{}_by_post", signal.name()))
+        .body::<SearchParams>();
     routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
 }
 

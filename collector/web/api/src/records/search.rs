@@ -88,9 +88,13 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
             .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
             .errors(QUERY_ERRORS)
     };
-    let get = Operation::get(&path, "Records, newest first by (time, sequence)").query::<SearchParams>();
+    let get = Operation::get(&path, "Records, newest first by (time, sequence)")
+        .named("search", &format!("search_{}", signal.name()))
+        .query::<SearchParams>();
     routes.add(responses(get, EXAMPLES), by_get);
-    let post = Operation::post(&path, "Records, with the parameters as a JSON object").body::<SearchParams>();
+    let post = Operation::post(&path, "Records, with the parameters as a JSON object")
+        .named("search", &format!("search_{}_by_post", signal.name()))
+        .body::<SearchParams>();
     routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
 }
 

@@ -70,6 +70,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         TAIL_QUIET_MAX.as_secs()
     );
     let operation = Operation::get(&signal_path(signal, "tail"), "Records as they arrive, as server-sent events")
+        .named("search", &format!("tail_{}", signal.name()))
         .description(&description)
         .query::<TailParams>()
         .header("Last-Event-ID", "The `id` of the last event received; overrides `after`.")

@@ -111,20 +111,24 @@ impl<'de> Deserialize<'de> for SearchParams {
 
 pub(super) fn declare(routes: &mut Routes) {
     let get = |path, summary| Operation::get(path, summary).errors(&[503]);
-    let operation = get("/api/v3/services", "Jaeger v3: the services that have spans");
+    let operation =
+        get("/api/v3/services", "Jaeger v3: the services that have spans").named("jaeger", "list_jaeger_services_v3");
     routes.add(operation.json::<Services>(200, "The names."), services);
-    let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service");
+    let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service")
+        .named("jaeger", "list_jaeger_operations_v3");
     let operation = operation.json::<Operations<'_>>(200, "The operations.");
     add_query(routes, operation, "jaeger v3 operations", |ctx, params| {
         with_operations(ctx, params, |operations, cut_short| {
             ctx.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(ctx) })
         })
     });
-    let operation =
-        get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "The spans of the matching traces.");
+    let operation = get("/api/v3/traces", "Jaeger v3: searches traces")
+        .named("jaeger", "search_jaeger_traces_v3")
+        .json::<Traces>(200, "The spans of the matching traces.");
     add_query(routes, operation, "jaeger v3 traces", found);
-    let operation =
-        get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace").json::<Traces>(200, "The spans of the trace.");
+    let operation = get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace")
+        .named("jaeger", "get_jaeger_trace_v3")
+        .json::<Traces>(200, "The spans of the trace.");
     routes.add(operation.errors(&[400, 404]), trace);
 }
 

@@ -40,6 +40,7 @@ const ENVELOPE_BYTES: u64 = 256;
 pub(super) fn declare(routes: &mut Routes) {
     let limit = ("limit", "How many stored lines are sent first, the newest since `start`; 100 by default.");
     let operation = operation(Method::GET, "tail", "Loki: live tail", &[QUERY, START, limit])
+        .named("loki", "tail_loki")
         .description(
             "Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another \
              collector begins to be missing, a message names it in `warnings`.",

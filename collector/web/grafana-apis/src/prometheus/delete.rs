@@ -91,6 +91,7 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
         "/api/v1/metrics/delete",
         "Deletes the samples and exemplars of the matching series",
     )
+    .named("admin", "delete_metrics")
     .description(
         "Once the response is sent, the samples appear in no result, even after a crash. They are removed from disk \
          within minutes. Samples that arrive later are stored as usual.",
@@ -104,15 +105,17 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
 }
 
 pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
-    for prefix in ["/api/v1/admin/tsdb", "/prometheus/api/v1/admin/tsdb"] {
-        for method in [Method::POST, Method::PUT] {
-            let operation = |path: &str, summary| {
-                Operation::new(method.clone(), &format!("{prefix}/{path}"), summary)
+    for (prefix, prefix_suffix) in super::PREFIXES {
+        for (method, method_suffix) in [(Method::POST, ""), (Method::PUT, "_by_put")] {
+            let operation = |path: &str, id: &str, summary| {
+                Operation::new(method.clone(), &format!("{prefix}/admin/tsdb/{path}"), summary)
+                    .named("prometheus", &format!("{id}{prefix_suffix}{method_suffix}"))
                     .needs(Scope::Admin)
                     .empty(204, "Done.")
                     .json::<PrometheusErrorBody>(503, "The request timed out, or the collector is overloaded.")
             };
-            let delete = operation("delete_series", "Prometheus: deletes the samples of series")
+            let summary = "Prometheus: deletes the samples of series";
+            let delete = operation("delete_series", "delete_prometheus_series", summary)
                 .json::<Success<()>>(
                     200,
                     "Done, with warnings about names that are not stored, or collectors that are behind.",
@@ -124,10 +127,8 @@ pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
             let parameters = [super::MATCH, super::START, super::END].into_iter();
             routes
                 .add(parameters.fold(delete, |delete, (name, text)| delete.query_parameter(name, text)), delete_series);
-            routes.add(
-                operation("clean_tombstones", "Prometheus: removes deleted samples from disk now"),
-                clean_tombstones,
-            );
+            let summary = "Prometheus: removes deleted samples from disk now";
+            routes.add(operation("clean_tombstones", "clean_prometheus_tombstones", summary), clean_tombstones);
         }
     }
 }

@@ -95,7 +95,7 @@ struct TempoServiceStats {
 }
 
 pub(super) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/tempo/api/search", "Tempo: searches traces");
+    let operation = Operation::get("/tempo/api/search", "Tempo: searches traces").named("tempo", "search_tempo_traces");
     add_query(routes, operation.json::<Found<'_>>(200, "The traces, newest first."), "tempo search", search);
 }
 

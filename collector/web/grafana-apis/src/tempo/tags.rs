@@ -80,24 +80,28 @@ struct TempoValue {
 type ValuesWork = fn(&QueryContext<'_>, (String, TagParams)) -> Result<BufferedResponse, ApiError>;
 
 pub(super) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/tempo/api/search/tags", "Tempo: the names of attributes");
+    let operation =
+        Operation::get("/tempo/api/search/tags", "Tempo: the names of attributes").named("tempo", "list_tempo_tags");
     add_query(routes, operation.json::<Names>(200, "The names."), "tempo tags", |ctx, params: TagParams| {
         let wants_intrinsics = params.scope.as_deref() == Some("intrinsic");
         let Scopes { scopes, metrics } = names(ctx, &params)?;
         let scopes = scopes.into_iter().filter(|scope| wants_intrinsics || scope.name != "intrinsic");
         ctx.json(&Names { tag_names: scopes.flat_map(|scope| scope.tags).collect(), metrics })
     });
-    let operation = Operation::get("/tempo/api/v2/search/tags", "Tempo v2: the names of attributes, by scope");
+    let operation = Operation::get("/tempo/api/v2/search/tags", "Tempo v2: the names of attributes, by scope")
+        .named("tempo", "list_tempo_tags_v2");
     add_query(routes, operation.json::<Scopes>(200, "The names."), "tempo v2 tags", |ctx, params| {
         ctx.json(&names(ctx, &params)?)
     });
-    let operation = Operation::get("/tempo/api/search/tag/{tag}/values", "Tempo: the values of an attribute");
+    let operation = Operation::get("/tempo/api/search/tag/{tag}/values", "Tempo: the values of an attribute")
+        .named("tempo", "list_tempo_tag_values");
     add_values(routes, operation.json::<Values<String>>(200, "The values."), "tempo values", |ctx, (tag, params)| {
         let Values { tag_values, metrics } = values(ctx, &named_in_v1(&tag), &params)?;
         ctx.json(&Values { tag_values: tag_values.into_iter().map(|typed| typed.value).collect(), metrics })
     });
     let operation =
-        Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a TraceQL attribute");
+        Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a TraceQL attribute")
+            .named("tempo", "list_tempo_tag_values_v2");
     let operation = operation.json::<Values<TempoValue>>(200, "The values with their types.");
     add_values(routes, operation, "tempo v2 values", |ctx, (tag, params)| {
         ctx.json(&values(ctx, &Attribute::named(&tag).unwrap_or_else(|| Attribute::unscoped(&tag)), &params)?)

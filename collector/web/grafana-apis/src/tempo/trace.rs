@@ -65,8 +65,10 @@ struct Wanted {
 
 pub(super) fn declare(routes: &mut Routes) {
     let v1 = Operation::get("/tempo/api/traces/{trace_id}", "Tempo: one trace")
+        .named("tempo", "get_tempo_trace")
         .json::<Batches>(200, "The spans of the trace.");
     let v2 = Operation::get("/tempo/api/v2/traces/{trace_id}", "Tempo v2: one trace")
+        .named("tempo", "get_tempo_trace_v2")
         .json::<Wrapped>(200, "The spans of the trace.");
     for (operation, version) in [(v1, Version::V1), (v2, Version::V2)] {
         let handler = move |State(state): State<QueryState>,

@@ -98,22 +98,27 @@ pub fn operations() -> Vec<Operation> {
         "For the collector's web UI only: `Origin` must match. Other clients send a token instead.";
     let operations = [
         Operation::get(SESSION_PATH, "The current session and the available sign-in methods")
+            .named("session", "get_session")
             .json::<SessionState>(200, "The session of the request's cookie."),
         Operation::post(SESSION_PATH, "Signs in with a token")
+            .named("session", "sign_in_with_token")
             .description(FOR_THE_PAGE)
             .body::<TokenSignIn>()
             .json::<SignedIn>(200, "The session has begun, and its cookie is set.")
             .errors(&[400, 401, 403]),
         Operation::delete(SESSION_PATH, "Signs out")
+            .named("session", "sign_out")
             .description(FOR_THE_PAGE)
             .empty(204, "The session has ended on the server.")
             .errors(&[403, 503]),
         Operation::post(LOGIN_PATH, "Begins a sign-in at the identity provider")
+            .named("session", "begin_oidc_sign_in")
             .description(FOR_THE_PAGE)
             .body::<LoginRequest>()
             .json::<LoginPage>(200, "The provider's login page, or the web UI at its public URL.")
             .errors(&[400, 403, 404, 503]),
         Operation::get(CALLBACK_PATH, "The OpenID Connect callback")
+            .named("session", "finish_oidc_sign_in")
             .query_parameter("code", "The authorization code.")
             .query_parameter("state", "The state of the sign-in.")
             .empty(303, "Redirects to the URL where the sign-in began.")

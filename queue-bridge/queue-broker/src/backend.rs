@@ -1,0 +1,296 @@
+//! [`QueueBackend`] for a broker: one replica, with its view of the catalogue and of the others, and its sessions.
+
+mod counts;
+mod dead_letters;
+mod definitions;
+mod logs;
+mod publishing;
+mod sessions;
+
+use crate::broker::Broker;
+use crate::catalogue::Catalogue;
+use crate::limits::PULL_WAIT_MIN;
+use crate::names;
+use crate::replicas::Replicas;
+use crate::session::SessionEnvironment;
+use async_trait::async_trait;
+use basics::{MemoryBudget, TenantName};
+use parking_lot::{Mutex, RwLock};
+use queue_backend::{
+    BackendError, BackendKind, Capability, Owner, PullOutcome, QueueBackend, ReplicaAddress, SubscriptionChange,
+    TopicChange, Verdicts,
+};
+use queue_engine::{
+    Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven, Selected, Settled,
+    SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
+};
+use service::{Environment, Health, Shutdown, Tasks};
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::{Notify, oneshot, watch};
+
+/// The settings of one replica.
+#[derive(Debug, Clone)]
+pub struct BrokerSettings {
+    /// How the other replicas call it.
+    pub address: ReplicaAddress,
+    /// How many unsettled messages of one subscription it fetches.
+    pub prefetch: u16,
+    /// Whether the process is not ready without the broker.
+    pub is_needed: bool,
+}
+
+/// One replica of a queue-bridge whose messages a broker holds. [`QueueBackend::stop`] ends its tasks.
+pub struct BrokerBackend {
+    this: Weak<BrokerBackend>,
+    broker: Arc<dyn Broker>,
+    address: ReplicaAddress,
+    environment: SessionEnvironment,
+    health: Option<Health>,
+    catalogue: RwLock<Catalogue>,
+    /// Records that are being written, by their nonces. Each gets its offset when it is read back.
+    awaited: Mutex<HashMap<u64, oneshot::Sender<u64>>>,
+    replicas: Mutex<Replicas>,
+    startup: watch::Sender<logs::Startup>,
+    /// Wakes the announcer before its time.
+    announce: Notify,
+    /// Wakes those who wait for other replicas.
+    heard: Notify,
+    sessions: Mutex<HashMap<String, sessions::Claim>>,
+    counts: Mutex<counts::Counts>,
+    /// One lock for each name that is being created, changed, deleted or scanned.
+    locks: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
+    tasks: Tasks,
+    stop: Shutdown,
+}
+
+impl BrokerBackend {
+    /// Starts a replica. It connects in the background; until then requests wait, and then fail with a retry hint. Must be
+    /// called inside a runtime.
+    pub fn start(broker: Arc<dyn Broker>, settings: BrokerSettings, environment: &Environment) -> Arc<BrokerBackend> {
+        let BrokerSettings { address, prefetch, is_needed } = settings;
+        let memory = environment.budget.share(environment.budget.limit_bytes() / 4);
+        let backend = Arc::new_cyclic(|this| BrokerBackend {
+            this: this.clone(),
+            broker,
+            replicas: Mutex::new(Replicas::new(address.id)),
+            address,
+            environment: SessionEnvironment {
+                clock: environment.clock.clone(),
+                sequences: Arc::default(),
+                memory,
+                prefetch,
+            },
+            health: is_needed.then(|| environment.health.clone()),
+            catalogue: RwLock::default(),
+            awaited: Mutex::default(),
+            startup: watch::Sender::default(),
+            announce: Notify::new(),
+            heard: Notify::new(),
+            sessions: Mutex::default(),
+            counts: Mutex::default(),
+            locks: Mutex::default(),
+            tasks: Tasks::new(),
+            stop: Shutdown::new(),
+        });
+        backend.report_health();
+        backend.spawn("reader of the queue's catalogue", backend.clone().follow_catalogue());
+        backend.spawn("reader of the queue's replicas", backend.clone().follow_replicas());
+        backend.spawn("announcer of the queue-bridge", backend.clone().keep_announcing());
+        backend.spawn("supervisor of the queue's sessions", backend.clone().supervise_sessions());
+        backend.spawn("counter of the queue's messages", backend.clone().keep_counting());
+        backend
+    }
+
+    /// Tells whether the broker is reachable.
+    pub fn is_connected(&self) -> bool {
+        self.replicas.lock().is_connected(self.environment.clock.monotonic())
+    }
+
+    /// How many replicas run, with this one.
+    pub fn replica_count(&self) -> usize {
+        self.replicas.lock().count()
+    }
+
+    /// Messages in the steps of the delay ladder that this replica owns.
+    pub fn delayed_count(&self) -> u64 {
+        self.counts.lock().delayed
+    }
+
+    /// Runs a task until it ends or the replica stops.
+    fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
+        let stop = self.stop.clone();
+        self.tasks.spawn(name, async move {
+            tokio::select! {
+                () = work => {}
+                () = stop.requested() => {}
+            }
+        });
+    }
+
+    async fn lock(&self, name: &str) -> tokio::sync::OwnedMutexGuard<()> {
+        let lock = {
+            let mut locks = self.locks.lock();
+            locks.retain(|_, lock| lock.strong_count() > 0);
+            let lock = locks.get(name).and_then(Weak::upgrade).unwrap_or_default();
+            locks.insert(name.to_owned(), Arc::downgrade(&lock));
+            lock
+        };
+        lock.lock_owned().await
+    }
+
+    fn owner_of(&self, queue: &str) -> Owner {
+        let claimed_at = self.sessions.lock().get(queue).map(|claim| claim.since.0);
+        self.replicas.lock().owner(queue, claimed_at)
+    }
+
+    fn owns(&self, queue: &str) -> bool {
+        matches!(self.owner_of(queue), Owner::Here)
+    }
+}
+
+#[async_trait]
+impl QueueBackend for BrokerBackend {
+    fn kind(&self) -> BackendKind {
+        self.broker.kind()
+    }
+
+    async fn started(&self) -> Result<(), BackendError> {
+        self.wait_until_started().await
+    }
+
+    async fn publish(
+        &self,
+        tenant: &TenantName,
+        topic: &Name,
+        messages: Arc<[NewMessage]>,
+    ) -> Result<Verdicts, BackendError> {
+        let now = self.environment.clock.now();
+        let admitted = self.admit(&messages, now)?;
+        self.publish_admitted(tenant, topic, admitted).await
+    }
+
+    async fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        if self.find(of).is_ok() {
+            return Ok(());
+        }
+        self.change_subscription(of, Box::new(|_| ()), TopicPosition::Earliest).await
+    }
+
+    async fn pull(
+        &self,
+        of: SubscriptionRef<'_>,
+        request: PullRequest,
+        _: &MemoryBudget,
+    ) -> Result<PullOutcome, BackendError> {
+        request.check()?;
+        self.lease(of, request).await
+    }
+
+    fn wait_min(&self) -> Duration {
+        PULL_WAIT_MIN
+    }
+
+    async fn settle(
+        &self,
+        of: SubscriptionRef<'_>,
+        actions: Vec<(Receipt, Action)>,
+    ) -> Result<Vec<Settled>, BackendError> {
+        actions.iter().try_for_each(|(_, action)| action.check())?;
+        self.settle_in_session(&self.find(of)?.queue.name, actions).await
+    }
+
+    async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError> {
+        self.views(|topic| topic.tenant == *tenant).await
+    }
+
+    async fn topic(&self, tenant: &TenantName, name: &Name) -> Result<TopicView, BackendError> {
+        let mut views = self.views(|topic| topic.tenant == *tenant && topic.name == *name).await?;
+        Ok(views.pop().ok_or_else(|| queue_engine::QueueError::NoTopic(name.to_string()))?)
+    }
+
+    async fn change_topic(&self, tenant: &TenantName, topic: &Name, _: TopicChange) -> Result<(), BackendError> {
+        self.ensure_topic(tenant, topic).await.map(drop)
+    }
+
+    async fn delete_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+        self.remove_topic(tenant, topic).await
+    }
+
+    async fn browse(&self, _: &TenantName, _: &Name, _: u64, _: PageSize) -> Result<Page, BackendError> {
+        Err(self.kind().unsupported(Capability::Browsing))
+    }
+
+    async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
+        self.count(&*self.find(of)?).await
+    }
+
+    async fn change_subscription(
+        &self,
+        of: SubscriptionRef<'_>,
+        change: SubscriptionChange,
+        start: TopicPosition,
+    ) -> Result<(), BackendError> {
+        self.define_subscription(of, change, start).await
+    }
+
+    async fn delete_subscription(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.remove_subscription(&*self.find(of)?).await
+    }
+
+    async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
+        self.check_position(to)?;
+        let subscription = self.find(of)?;
+        let _alone = self.lock(&subscription.queue.name).await;
+        self.close_session(&subscription.queue.name).await;
+        self.broker.seek(&subscription.queue, to).await
+    }
+
+    async fn dead_letters(
+        &self,
+        of: SubscriptionRef<'_>,
+        from: u64,
+        most: PageSize,
+    ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
+        self.list_dead(&self.find(of)?.queue, from, most).await
+    }
+
+    async fn redrive(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<Redriven, BackendError> {
+        self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Redrive).await
+    }
+
+    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<usize, BackendError> {
+        Ok(self.take_dead(&self.find(of)?.queue, &which, dead_letters::Fate::Delete).await?.count)
+    }
+
+    fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
+        let noted = self.owned_subscriptions().into_iter().filter(|one| !one.settings.note.is_empty());
+        noted.map(|one| (one.id.clone(), one.settings.note.clone())).collect()
+    }
+
+    fn snapshot(&self) -> Vec<TopicView> {
+        self.last_views()
+    }
+
+    fn owner(&self, of: SubscriptionRef<'_>) -> Owner {
+        self.owner_of(&names::queue(of))
+    }
+
+    fn report_unreachable(&self, replica: u64) {
+        self.replicas.lock().report_unreachable(replica, self.environment.clock.monotonic());
+    }
+
+    async fn stop(&self, within: Duration) -> Vec<&'static str> {
+        // Sessions send their last acknowledgements and end before the others are told to take over.
+        self.stop.request();
+        self.sessions.lock().values().for_each(|claim| claim.session.closing.request());
+        let late = self.tasks.join(within * 3 / 4).await;
+        let leaving = async {
+            basics::ignore_error(self.announce_once().await, "the others notice the silence");
+            self.broker.close().await;
+        };
+        basics::ignore_error(tokio::time::timeout(within / 4, leaving).await, "the others notice the silence");
+        late
+    }
+}

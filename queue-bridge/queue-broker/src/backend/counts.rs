@@ -1,0 +1,198 @@
+//! Views of topics and subscriptions: the broker's counts, together with what this replica holds and has done.
+
+use super::BrokerBackend;
+use crate::broker::{Destination, Queue, QueueCounts};
+use crate::catalogue::{Subscription, Topic};
+use crate::limits::{COUNT_INTERVAL, COUNTS_AT_ONCE};
+use crate::names;
+use crate::session::Session;
+use crate::window::Parcel;
+use basics::{Timestamp, ignore_error};
+use futures_util::future::{join_all, try_join_all};
+use queue_backend::BackendError;
+use queue_engine::{SubscriptionCounts, SubscriptionView, TopicCounts, TopicSettings, TopicView};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// Retries are counted by the tenth of a second in which they are due.
+const RETRY_BUCKET_NANOS: i64 = 100_000_000;
+
+/// What this replica remembers, by the names at the broker.
+#[derive(Debug, Default)]
+pub(super) struct Counts {
+    topics: HashMap<String, TopicFigures>,
+    queues: HashMap<String, QueueFigures>,
+    /// Messages in the delay steps that it owns.
+    pub(super) delayed: u64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct TopicFigures {
+    pub(super) counts: TopicCounts,
+    messages: u64,
+}
+
+#[derive(Debug, Default)]
+struct QueueFigures {
+    /// As last read.
+    at_broker: QueueCounts,
+    /// Of the sessions that have ended.
+    ended: SubscriptionCounts,
+    /// Since when the queue is known not to be empty. Without a session, the age of its oldest message cannot be read.
+    waiting_since: Option<Timestamp>,
+    /// Retries that this replica has sent into the delay ladder, which all subscriptions share.
+    retries: BTreeMap<i64, u64>,
+}
+
+impl Counts {
+    pub(super) fn of_topic(&mut self, name: &str) -> &mut TopicFigures {
+        self.topics.entry(name.to_owned()).or_default()
+    }
+
+    pub(super) fn note_end(&mut self, session: &Session) {
+        let figures = self.queues.entry(session.queue().name.clone()).or_default();
+        session.read(|window, _| {
+            figures.ended = sum(figures.ended, window.counts);
+            figures.at_broker.waiting += window.len() as u64;
+            figures.waiting_since = window.oldest_at().or(figures.waiting_since);
+        });
+    }
+
+    pub(super) fn note_retries<'p>(
+        &mut self,
+        queue: &Queue,
+        parcels: impl Iterator<Item = &'p Parcel>,
+        now: Timestamp,
+    ) {
+        if queue.topic.is_none() {
+            return;
+        }
+        let retries = &mut self.queues.entry(queue.name.clone()).or_default().retries;
+        *retries = retries.split_off(&(now.0 / RETRY_BUCKET_NANOS));
+        let is_retry = |parcel: &&Parcel| matches!(parcel.destination, Destination::Queue(_));
+        for due in parcels.filter(is_retry).filter_map(|parcel| parcel.envelope.deliver_at).filter(|due| *due > now) {
+            *retries.entry(due.0 / RETRY_BUCKET_NANOS).or_default() += 1;
+        }
+    }
+}
+
+fn sum(one: SubscriptionCounts, other: SubscriptionCounts) -> SubscriptionCounts {
+    SubscriptionCounts {
+        delivered: one.delivered + other.delivered,
+        redelivered: one.redelivered + other.redelivered,
+        done: one.done + other.done,
+        dead_lettered: one.dead_lettered + other.dead_lettered,
+        expired: one.expired + other.expired,
+        ..one
+    }
+}
+
+impl BrokerBackend {
+    /// Reads the counts of a subscription from the broker.
+    pub(super) async fn count(&self, subscription: &Subscription) -> Result<SubscriptionView, BackendError> {
+        let _no_scan = self.lock_dead(&subscription.queue).await;
+        let at_broker = self.broker.counts(&subscription.queue).await?;
+        self.counts.lock().queues.entry(subscription.queue.name.clone()).or_default().at_broker = at_broker;
+        Ok(self.last_view(subscription))
+    }
+
+    fn last_view(&self, subscription: &Subscription) -> SubscriptionView {
+        let session = self.session(&subscription.queue.name);
+        let read = |session: Arc<Session>| {
+            session
+                .read(|window, now| (window.len() as u64, window.leased_count(now), window.oldest_at(), window.counts))
+        };
+        let (held, in_flight, oldest_held, counts) = session.map(read).unwrap_or_default();
+        let (now, mut all) = (self.environment.clock.now(), self.counts.lock());
+        let figures = all.queues.entry(subscription.queue.name.clone()).or_default();
+        let retrying: u64 = figures.retries.range(now.0 / RETRY_BUCKET_NANOS..).map(|(_, count)| count).sum();
+        let depth = figures.at_broker.waiting + held + retrying;
+        figures.waiting_since = (depth > 0).then(|| oldest_held.or(figures.waiting_since).unwrap_or(now));
+        SubscriptionView {
+            depth,
+            in_flight,
+            dead: figures.at_broker.dead,
+            oldest_at: figures.waiting_since,
+            counts: sum(figures.ended, counts),
+            ..uncounted(subscription)
+        }
+    }
+
+    /// Reads the counts of some topics, and of those of their subscriptions that this replica owns.
+    pub(super) async fn views(&self, is_wanted: impl Fn(&Topic) -> bool) -> Result<Vec<TopicView>, BackendError> {
+        self.wait_until_started().await?;
+        let topics: Vec<Topic> =
+            self.catalogue.read().topics.values().filter(|topic| is_wanted(topic)).cloned().collect();
+        let mut views = Vec::with_capacity(topics.len());
+        for some in topics.chunks(COUNTS_AT_ONCE) {
+            views.extend(try_join_all(some.iter().map(|topic| self.view(topic))).await?);
+        }
+        Ok(views)
+    }
+
+    async fn view(&self, topic: &Topic) -> Result<TopicView, BackendError> {
+        let name = names::topic(&topic.tenant, &topic.name);
+        let messages = self.broker.topic_size(&name).await?;
+        self.counts.lock().of_topic(&name).messages = messages;
+        let (all, mut views) = (self.catalogue.read().subscriptions_of(&name).cloned().collect::<Vec<_>>(), Vec::new());
+        for one in all {
+            views.push(if self.owns(&one.queue.name) { self.count(&one).await? } else { uncounted(&one) });
+        }
+        Ok(self.topic_view(topic, views))
+    }
+
+    fn topic_view(&self, topic: &Topic, subscriptions: Vec<SubscriptionView>) -> TopicView {
+        let mut all = self.counts.lock();
+        let TopicFigures { counts, messages } = *all.of_topic(&names::topic(&topic.tenant, &topic.name));
+        let Topic { tenant, name, created_at, .. } = topic.clone();
+        let settings = TopicSettings::default();
+        TopicView { tenant, name, settings, created_at, messages, bytes: 0, next_sequence: 0, counts, subscriptions }
+    }
+
+    pub(super) fn last_views(&self) -> Vec<TopicView> {
+        let mut owned: HashMap<Option<String>, Vec<SubscriptionView>> = HashMap::new();
+        for subscription in self.owned_subscriptions() {
+            owned.entry(subscription.queue.topic.clone()).or_default().push(self.last_view(&subscription));
+        }
+        let topics = self.catalogue.read().topics.clone();
+        topics
+            .into_iter()
+            .map(|(name, topic)| self.topic_view(&topic, owned.remove(&Some(name)).unwrap_or_default()))
+            .collect()
+    }
+
+    /// Keeps the counts for metrics fresh.
+    pub(super) async fn keep_counting(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(COUNT_INTERVAL).await;
+            for some in self.owned_subscriptions().chunks(COUNTS_AT_ONCE) {
+                for counted in join_all(some.iter().map(|subscription| self.count(subscription))).await {
+                    ignore_error(counted, "the earlier counts stay, and the outage is logged elsewhere");
+                }
+            }
+            let (steps, mut delayed) = (self.catalogue.read().steps.clone(), 0);
+            for session in steps.into_iter().filter_map(|step| self.session(&step.queue().name)) {
+                let at_broker = self.broker.counts(session.queue()).await.unwrap_or_default();
+                delayed += at_broker.waiting + session.held_count() as u64;
+            }
+            let (catalogue, mut counts) = (self.catalogue.read(), self.counts.lock());
+            counts.delayed = delayed;
+            counts.topics.retain(|name, _| catalogue.topics.contains_key(name));
+            counts.queues.retain(|name, _| catalogue.subscriptions.contains_key(name));
+        }
+    }
+}
+
+fn uncounted(subscription: &Subscription) -> SubscriptionView {
+    SubscriptionView {
+        name: subscription.id.subscription.clone(),
+        settings: subscription.settings.clone(),
+        created_at: subscription.created_at,
+        next_sequence: 0,
+        depth: 0,
+        in_flight: 0,
+        dead: 0,
+        oldest_at: None,
+        counts: SubscriptionCounts::default(),
+    }
+}

@@ -1,0 +1,146 @@
+//! Lists, redrives and deletes dead letters. Each request reads through them, one request of a subscription at a time.
+
+use super::BrokerBackend;
+use crate::broker::{DeadLetterScan, Destination, Outgoing, Queue, Received};
+use crate::envelope::Envelope;
+use crate::limits::DEAD_LISTED_MAX;
+use crate::names::internal;
+use queue_backend::BackendError;
+use queue_engine::limits::SELECTED_MAX;
+use queue_engine::{DeadLetter, DeadReason, PageSize, QueueError, Redriven, Selected};
+use std::collections::{BTreeMap, HashSet};
+
+/// What happens to the selected dead letters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fate {
+    Redrive,
+    Delete,
+}
+
+impl BrokerBackend {
+    /// Waits until no other request reads or counts the dead letters of a queue.
+    pub(super) async fn lock_dead(&self, queue: &Queue) -> tokio::sync::OwnedMutexGuard<()> {
+        self.lock(&internal("dead", &queue.name)).await
+    }
+
+    pub(super) async fn list_dead(
+        &self,
+        queue: &Queue,
+        from: u64,
+        most: PageSize,
+    ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
+        let _alone = self.lock_dead(queue).await;
+        let mut scan = self.broker.scan_dead_letters(queue).await?;
+        let page = self.read_page(scan.as_mut(), from, most).await;
+        scan.finish().await;
+        page
+    }
+
+    /// Keeps the lowest sequences from `from` on that fit into a page. Dead letters with one sequence share a page.
+    async fn read_page(
+        &self,
+        scan: &mut dyn DeadLetterScan,
+        from: u64,
+        most: PageSize,
+    ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
+        let mut page: BTreeMap<u64, Vec<DeadLetter>> = BTreeMap::new();
+        let (mut read_count, mut count, mut bytes, mut next) = (0, 0, 0, None);
+        let bytes_of =
+            |letters: &[DeadLetter]| letters.iter().map(|letter| letter.message.stored_len() as u64).sum::<u64>();
+        while read_count < DEAD_LISTED_MAX {
+            let batch = scan.next_batch().await?;
+            if batch.is_empty() {
+                break;
+            }
+            read_count += batch.len();
+            for (letter, _) in batch.into_iter().map(|received| self.open_dead(received)) {
+                let sequence = letter.message.sequence();
+                if sequence < from || next.is_some_and(|next| sequence >= next) {
+                    continue;
+                }
+                (count, bytes) = (count + 1, bytes + letter.message.stored_len() as u64);
+                page.entry(sequence).or_default().push(letter);
+                while (count > most.messages || bytes > most.bytes)
+                    && page.len() > 1
+                    && let Some((last, letters)) = page.pop_last()
+                {
+                    (count, bytes, next) = (count - letters.len(), bytes - bytes_of(&letters), Some(last));
+                }
+            }
+        }
+        Ok((page.into_values().flatten().collect(), next))
+    }
+
+    pub(super) async fn take_dead(
+        &self,
+        queue: &Queue,
+        which: &Selected,
+        fate: Fate,
+    ) -> Result<Redriven, BackendError> {
+        if matches!(which, Selected::Sequences(sequences) if sequences.len() > SELECTED_MAX) {
+            return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")).into());
+        }
+        let _alone = self.lock_dead(queue).await;
+        let mut scan = self.broker.scan_dead_letters(queue).await?;
+        let taken = self.take_selected(scan.as_mut(), queue, which, fate).await;
+        scan.finish().await;
+        taken
+    }
+
+    async fn take_selected(
+        &self,
+        scan: &mut dyn DeadLetterScan,
+        queue: &Queue,
+        which: &Selected,
+        fate: Fate,
+    ) -> Result<Redriven, BackendError> {
+        let sequences: HashSet<u64> = match which {
+            Selected::Sequences(sequences) => sequences.iter().copied().collect(),
+            Selected::All | Selected::Reason(_) => HashSet::new(),
+        };
+        let is_selected = |letter: &DeadLetter| match which {
+            Selected::All => true,
+            Selected::Reason(reason) => letter.reason == *reason,
+            Selected::Sequences(_) => sequences.contains(&letter.message.sequence()),
+        };
+        let (destination, mut taken) = (Destination::Queue(queue.name.clone()), Redriven::default());
+        loop {
+            let batch = scan.next_batch().await?;
+            if batch.is_empty() {
+                return Ok(taken);
+            }
+            let opened = batch.into_iter().map(|received| (received.tag, self.open_dead(received)));
+            let selected = opened.filter(|(_, (letter, _))| is_selected(letter));
+            let (mut tags, letters): (Vec<u64>, Vec<_>) =
+                selected.map(|(tag, (letter, envelope))| (tag, (letter.message.to_new(), envelope))).unzip();
+            let mut failure = Ok(());
+            if fate == Fate::Redrive {
+                taken.without_ttl += letters.iter().filter(|(_, envelope)| envelope.expires_at.is_some()).count();
+                let again = letters.iter().map(|(message, Envelope { sequence, published_at, .. })| {
+                    let envelope = Envelope { sequence: *sequence, published_at: *published_at, ..Envelope::default() };
+                    (Outgoing { message, envelope }, &destination)
+                });
+                let outcomes = self.send(again.collect()).await;
+                tags = tags
+                    .into_iter()
+                    .zip(&outcomes)
+                    .filter(|(_, outcome)| outcome.is_ok())
+                    .map(|(tag, _)| tag)
+                    .collect();
+                failure = outcomes.into_iter().collect();
+            }
+            scan.remove(&tags).await?;
+            taken.count += tags.len();
+            failure?;
+        }
+    }
+
+    fn open_dead(&self, received: Received) -> (DeadLetter, Envelope) {
+        let (message, envelope) = Envelope::open(received, &self.environment.sequences, self.environment.clock.now());
+        let (reason, dead_since) = envelope.dead.unwrap_or((DeadReason::Refused, message.published_at()));
+        (
+            DeadLetter { message, reason, error: envelope.error.clone(), attempts: envelope.attempts, dead_since },
+            envelope,
+        )
+    }
+}

@@ -1,0 +1,234 @@
+//! Follows and writes the catalogue and the announcements, and decides when a replica has started.
+
+use super::BrokerBackend;
+use crate::broker::{Log, LogRecord};
+use crate::catalogue::{Catalogue, Change, Record};
+use crate::limits::{ANNOUNCE_INTERVAL, BROKER_DEADLINE, OPEN_DEADLINE, REPLICA_TIMEOUT, RETRY_PAUSE, SPREAD_DEADLINE};
+use crate::replicas::{Announcement, queue_hash};
+use basics::ignore_error;
+use queue_backend::{BackendError, QueueBackend};
+use service::clock::random_u64;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The part of the process that is not ready without the broker.
+const HEALTH_PART: &str = "queue";
+/// Shortest time between two announcements.
+const ANNOUNCE_PAUSE: Duration = Duration::from_millis(20);
+
+/// What a replica knows since its start.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Startup {
+    has_catalogue: bool,
+    has_replicas: bool,
+    /// Why the last attempt to reach the broker failed.
+    error: Option<String>,
+}
+
+impl Startup {
+    fn is_done(&self) -> bool {
+        self.has_catalogue && self.has_replicas
+    }
+}
+
+impl BrokerBackend {
+    pub(super) fn has_started(&self) -> bool {
+        self.startup.borrow().is_done()
+    }
+
+    /// Waits until the catalogue and the other replicas are known, unless the broker is known to be unreachable.
+    pub(super) async fn wait_until_started(&self) -> Result<(), BackendError> {
+        if self.has_started() {
+            return Ok(());
+        }
+        let mut startup = self.startup.subscribe();
+        let decided =
+            timeout(OPEN_DEADLINE, startup.wait_for(|now| now.is_done() || now.error.is_some())).await.is_ok();
+        match self.startup.borrow().clone() {
+            startup if startup.is_done() => Ok(()),
+            Startup { error: Some(reason), .. } if decided => Err(self.kind().unavailable(reason)),
+            Startup { .. } => Err(self.kind().unavailable("the queue-bridge is still connecting")),
+        }
+    }
+
+    pub(super) fn report_health(&self) {
+        let Some(health) = &self.health else { return };
+        if self.has_started() && self.is_connected() {
+            return health.ready(HEALTH_PART);
+        }
+        let error = self.startup.borrow().error.clone().map(|error| format!(": {error}")).unwrap_or_default();
+        health.wait_for(HEALTH_PART, format!("connecting to {}{error}", self.kind().name()));
+    }
+
+    /// Writes a change of the name `key`, and waits until this replica has read it back. The others get a moment to read it
+    /// too, so that a client finds its change at any of them.
+    pub(super) async fn write(&self, key: &str, change: Change) -> Result<(), BackendError> {
+        let (nonce, (sender, read_back)) = (random_u64(), oneshot::channel());
+        {
+            let mut awaited = self.awaited.lock();
+            awaited.retain(|_, sender| !sender.is_closed());
+            awaited.insert(nonce, sender);
+        }
+        self.append(key, Record { nonce, change }).await?;
+        let offset = timeout(BROKER_DEADLINE, read_back).await.ok().and_then(Result::ok);
+        let offset = offset.ok_or_else(|| self.kind().unavailable("the catalogue cannot be read"))?;
+        let spread = async {
+            loop {
+                let heard = self.heard.notified();
+                if self.replicas.lock().have_read(offset) {
+                    return;
+                }
+                heard.await;
+            }
+        };
+        ignore_error(timeout(SPREAD_DEADLINE, spread).await, "a slow replica reads it later");
+        Ok(())
+    }
+
+    async fn append(&self, key: &str, record: Record) -> Result<(), BackendError> {
+        let json = serde_json::to_vec(&record).map_err(|_| BackendError::Internal)?;
+        self.broker.append(Log::Catalogue, key, &json).await
+    }
+
+    pub(super) async fn follow_catalogue(self: Arc<Self>) {
+        loop {
+            let Err(error) = self.read_catalogue().await;
+            self.note_failure(&error).await;
+        }
+    }
+
+    /// Reads the catalogue from its beginning, switches to it once it is complete, and then follows it.
+    async fn read_catalogue(&self) -> Result<Infallible, BackendError> {
+        let mut reader = self.broker.follow(Log::Catalogue).await?;
+        let (mut fresh, marker) = (Catalogue::default(), random_u64());
+        let marked = self.append("marker", Record { nonce: marker, change: Change::Marker }).await;
+        let mut read_back = Vec::new();
+        loop {
+            match timeout(if marked.is_ok() { BROKER_DEADLINE } else { SPREAD_DEADLINE }, reader.next()).await {
+                Ok(record) => match apply(&mut fresh, &record?) {
+                    Some(nonce) if nonce == marker => break,
+                    nonce => read_back.extend(nonce.filter(|nonce| self.awaited.lock().contains_key(nonce))),
+                },
+                // A broker that is out of memory takes no writes, and needs consumers all the more.
+                Err(_) if marked.is_err() && !fresh.subscriptions.is_empty() && !self.has_started() => break,
+                Err(_) => {
+                    return Err(marked.err().unwrap_or_else(|| self.kind().unavailable("the catalogue cannot be read")));
+                }
+            }
+        }
+        let mut offset = fresh.offset;
+        *self.catalogue.write() = fresh;
+        self.startup.send_modify(|startup| (startup.has_catalogue, startup.error) = (true, None));
+        loop {
+            self.reconcile_sessions();
+            self.announce.notify_one();
+            for sender in read_back.drain(..).filter_map(|nonce| self.awaited.lock().remove(&nonce)) {
+                ignore_error(sender.send(offset).map_err(|_| "gone"), "its writer has given up");
+            }
+            let record = reader.next().await?;
+            offset = record.offset;
+            read_back.extend(apply(&mut self.catalogue.write(), &record));
+        }
+    }
+
+    pub(super) async fn follow_replicas(self: Arc<Self>) {
+        loop {
+            let Err(error) = self.read_announcements().await;
+            self.note_failure(&error).await;
+        }
+    }
+
+    async fn read_announcements(&self) -> Result<Infallible, BackendError> {
+        let mut reader = self.broker.follow(Log::Replicas).await?;
+        let began = Instant::now();
+        self.announce.notify_one();
+        loop {
+            if let Ok(record) = timeout(ANNOUNCE_INTERVAL, reader.next()).await
+                && let Ok(announcement) = serde_json::from_slice::<Announcement>(&record?.value)
+            {
+                let is_own = announcement.id == self.address.id;
+                self.replicas.lock().hear(announcement, self.environment.clock.monotonic());
+                self.heard.notify_waiters();
+                if is_own
+                    && self.has_started()
+                    && self.startup.send_if_modified(|startup| startup.error.take().is_some())
+                {
+                    tracing::info!(broker = self.kind().name(), "the queue-bridge reaches its broker again");
+                }
+            }
+            let is_complete = self.replicas.lock().is_complete() || began.elapsed() > REPLICA_TIMEOUT;
+            if is_complete
+                && self.startup.send_if_modified(|startup| !std::mem::replace(&mut startup.has_replicas, true))
+            {
+                self.announce.notify_one();
+            }
+            self.report_health();
+        }
+    }
+
+    pub(super) async fn keep_announcing(self: Arc<Self>) {
+        // The reader creates the log, and wakes this task.
+        self.announce.notified().await;
+        loop {
+            if let Err(error) = self.announce_once().await {
+                self.note_failure(&error).await;
+            }
+            sleep(ANNOUNCE_PAUSE).await;
+            let interval = if self.has_started() { ANNOUNCE_INTERVAL } else { ANNOUNCE_INTERVAL / 10 };
+            ignore_error(timeout(interval - ANNOUNCE_PAUSE, self.announce.notified()).await, "it is time anyway");
+        }
+    }
+
+    pub(super) async fn announce_once(&self) -> Result<(), BackendError> {
+        let claims = self.sessions.lock().iter().map(|(queue, claim)| (queue_hash(queue), claim.since.0)).collect();
+        let catalogue_offset = self.catalogue.read().offset;
+        let announcement = Announcement {
+            id: self.address.id,
+            authority: self.address.authority.clone(),
+            certificate: self.address.certificate.clone(),
+            token: self.address.token.expose().clone(),
+            is_serving: self.has_started() && !self.stop.is_requested(),
+            catalogue_offset,
+            claims,
+        };
+        let json = serde_json::to_vec(&announcement).map_err(|_| BackendError::Internal)?;
+        self.broker.append(Log::Replicas, &self.address.id.to_string(), &json).await
+    }
+
+    /// Logs the first failure of an outage, and pauses.
+    async fn note_failure(&self, error: &BackendError) {
+        let reason = reason_of(error);
+        let mut is_first = false;
+        self.startup.send_modify(|startup| is_first = startup.error.replace(reason.clone()).is_none());
+        if is_first {
+            let (broker, error) = (self.kind().name(), reason.as_str());
+            tracing::warn!(broker, error, "the queue-bridge cannot reach its broker, and keeps trying");
+        }
+        self.report_health();
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+/// The text of an error without the name of the broker.
+pub(super) fn reason_of(error: &BackendError) -> String {
+    match error {
+        BackendError::Unavailable { reason, .. } | BackendError::Unconfirmed { reason, .. } => reason.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Applies a record, and returns its nonce. One that this version cannot read is skipped.
+fn apply(catalogue: &mut Catalogue, record: &LogRecord) -> Option<u64> {
+    catalogue.offset = record.offset;
+    let applied = serde_json::from_slice(&record.value).ok().and_then(|Record { nonce, change }| {
+        catalogue.apply(change)?;
+        Some(nonce)
+    });
+    if applied.is_none() {
+        tracing::warn!(offset = record.offset, "a record of the queue's catalogue cannot be read, and is skipped");
+    }
+    applied
+}

@@ -1,0 +1,122 @@
+//! Publishes new messages, retries and dead letters: to their destination, or to the delay ladder until they are due.
+
+use super::BrokerBackend;
+use crate::broker::{Destination, Outgoing};
+use crate::delays::{Step, next_step};
+use crate::envelope::Envelope;
+use basics::{TenantName, Timestamp};
+use futures_util::future::join_all;
+use queue_backend::{BackendError, Capability, QueueBackend, Verdicts};
+use queue_engine::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX};
+use queue_engine::{Name, NewMessage, Published, QueueError};
+use std::collections::BTreeMap;
+
+/// The header that a CloudEvent has, and other messages have not.
+const EVENT_SOURCE: &str = "ce-source";
+
+/// Each message of a publish with its envelope, or why it is refused.
+pub(crate) type Admitted<'m> = Vec<Result<Outgoing<'m>, BackendError>>;
+
+impl BrokerBackend {
+    /// Validates new messages, and gives them their envelopes.
+    pub(crate) fn admit<'m>(&self, messages: &'m [NewMessage], now: Timestamp) -> Result<Admitted<'m>, BackendError> {
+        if messages.len() > PUBLISH_MESSAGES_MAX {
+            return Err(
+                QueueError::Invalid(format!("a batch may contain at most {PUBLISH_MESSAGES_MAX} messages")).into()
+            );
+        }
+        let (first, mut bytes) = (self.environment.sequences.take(messages.len() as u64, now), 0);
+        let admit = |(message, sequence): (&'m NewMessage, u64)| {
+            bytes += message.check()?;
+            // The id of a CloudEvent is no request for deduplication; it only travels.
+            if message.is_id_idempotent && !message.headers.iter().any(|(name, _)| name == EVENT_SOURCE) {
+                return Err(self.kind().unsupported(Capability::IdempotencyKeys));
+            }
+            let envelope = Envelope::of_new(message, sequence, now);
+            if envelope.deliver_at.is_some_and(|at| at.since(now) > DELAY_MAX) {
+                return Err(QueueError::Invalid("a message may be delayed by at most a year".to_owned()).into());
+            }
+            self.broker.check(message).map(|()| Outgoing { message, envelope })
+        };
+        let admitted = messages.iter().zip(first..).map(admit).collect();
+        if bytes > PUBLISH_BYTES_MAX {
+            return Err(QueueError::TooLarge { bytes, limit_bytes: PUBLISH_BYTES_MAX }.into());
+        }
+        Ok(admitted)
+    }
+
+    /// Publishes the admitted messages to a topic. If the broker fails all of them, so does the call.
+    pub(crate) async fn publish_admitted(
+        &self,
+        tenant: &TenantName,
+        topic: &Name,
+        admitted: Admitted<'_>,
+    ) -> Result<Verdicts, BackendError> {
+        let name = self.ensure_topic(tenant, topic).await?;
+        let (mut verdicts, mut sending) = (Vec::with_capacity(admitted.len()), Vec::with_capacity(admitted.len()));
+        let destination = Destination::Topic(name.clone());
+        let generation = self.catalogue.read().generation_of(&destination).unwrap_or(0);
+        for outgoing in admitted {
+            let outgoing = match outgoing {
+                Ok(outgoing) if outgoing.envelope.deliver_at.is_some() => {
+                    self.broker.check_size(&name, outgoing.message.check()?).await.map(|()| outgoing)
+                }
+                other => other,
+            };
+            verdicts.push(outgoing.map(|mut outgoing| {
+                outgoing.envelope.generation = generation;
+                let sequence = outgoing.envelope.sequence;
+                sending.push((outgoing, &destination));
+                Published { sequence, is_duplicate: false }
+            }));
+        }
+        let mut outcomes = self.send(sending).await;
+        let stored_count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+        let is_retryable =
+            |outcome: &Result<(), BackendError>| outcome.as_ref().is_err_and(|error| error.class().is_retryable());
+        if stored_count == 0 && outcomes.iter().all(is_retryable) && !outcomes.is_empty() {
+            // 503 says that nothing was stored, so an unconfirmed message decides.
+            let worst = outcomes.iter().position(|outcome| matches!(outcome, Err(BackendError::Unconfirmed { .. })));
+            outcomes.swap_remove(worst.unwrap_or(0))?;
+        }
+        for (verdict, outcome) in verdicts.iter_mut().filter(|verdict| verdict.is_ok()).zip(outcomes) {
+            if let Err(error) = outcome {
+                *verdict = Err(error);
+            }
+        }
+        self.counts.lock().of_topic(&name).counts.published += stored_count as u64;
+        Ok(verdicts)
+    }
+
+    /// Publishes messages to their destinations, or to a delay step if they are not due. Returns an outcome for each.
+    pub(super) async fn send(&self, messages: Vec<(Outgoing<'_>, &Destination)>) -> Vec<Result<(), BackendError>> {
+        let now = self.environment.clock.now();
+        let mut outcomes: Vec<_> = messages.iter().map(|_| Err(BackendError::Internal)).collect();
+        let mut groups: BTreeMap<Result<&Destination, Step>, (Vec<usize>, Vec<Outgoing<'_>>)> = BTreeMap::new();
+        for (index, (mut outgoing, destination)) in messages.into_iter().enumerate() {
+            let step = next_step(&mut outgoing.envelope, destination, now);
+            let (indexes, group) = groups.entry(step.map_or(Ok(destination), Err)).or_default();
+            indexes.push(index);
+            group.push(outgoing);
+        }
+        let sent = join_all(groups.iter().map(|(way, (_, group))| self.send_group(*way, group))).await;
+        for ((indexes, _), group_outcomes) in groups.values().zip(sent) {
+            indexes.iter().zip(group_outcomes).for_each(|(index, outcome)| outcomes[*index] = outcome);
+        }
+        outcomes
+    }
+
+    async fn send_group(
+        &self,
+        way: Result<&Destination, Step>,
+        group: &[Outgoing<'_>],
+    ) -> Vec<Result<(), BackendError>> {
+        match way {
+            Ok(destination) => self.broker.publish(destination, group).await,
+            Err(step) => match self.ensure_step(step).await {
+                Ok(()) => self.broker.publish(&Destination::Queue(step.queue().name), group).await,
+                Err(error) => group.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
+            },
+        }
+    }
+}

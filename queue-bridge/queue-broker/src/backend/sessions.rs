@@ -1,0 +1,264 @@
+//! Opens a session at the first pull, leases and settles in it, moves its parcels, and closes it when it is not needed.
+
+use super::BrokerBackend;
+use super::logs::reason_of;
+use crate::broker::{Outgoing, Queue};
+use crate::catalogue::Change;
+use crate::limits::{MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
+use crate::names;
+use crate::session::{Phase, Session};
+use crate::window::Parcel;
+use basics::{Timestamp, ignore_error};
+use queue_backend::{BackendError, PullOutcome, QueueBackend};
+use queue_engine::{Action, NewMessage, PullRequest, Receipt, Settled, SubscriptionRef, SubscriptionSettings};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// How often sessions are compared with the catalogue and the other replicas. Also the longest sleep of a waiting pull.
+const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A session, and since when this replica has claimed its queue.
+pub(super) struct Claim {
+    pub(super) session: Arc<Session>,
+    pub(super) since: Timestamp,
+}
+
+impl BrokerBackend {
+    pub(super) fn session(&self, queue: &str) -> Option<Arc<Session>> {
+        self.sessions.lock().get(queue).map(|claim| claim.session.clone())
+    }
+
+    pub(super) async fn lease(
+        &self,
+        of: SubscriptionRef<'_>,
+        request: PullRequest,
+    ) -> Result<PullOutcome, BackendError> {
+        let name = names::queue(of);
+        let session = match self.session(&name) {
+            Some(session) => session,
+            None => {
+                // A subscription that is being deleted or moved gets no session meanwhile.
+                let _alone = self.lock(&name).await;
+                let subscription = self.find(of)?;
+                self.open_session(&subscription.queue, &subscription.settings)?
+            }
+        };
+        if session.queue().topic.as_deref() != Some(&names::topic(of.tenant, of.topic)) {
+            self.find(of)?;
+        }
+        session.touch();
+        let mut phase = session.phase.subscribe();
+        let phase = timeout(OPEN_DEADLINE, phase.wait_for(|phase| *phase != Phase::Opening)).await;
+        let is_open = match phase.ok().and_then(Result::ok).as_deref() {
+            Some(Phase::Failed(reason)) => return Err(self.kind().unavailable(reason)),
+            None => return Err(self.kind().unavailable("the subscription's consumer has not started yet")),
+            Some(phase) => *phase == Phase::Open && !session.closing.is_requested(),
+        };
+        let (deliveries, next_timer) = session.change(|window, now| {
+            let deliveries = if is_open { window.pull(request, now) } else { Vec::new() };
+            (deliveries, window.next_timer().map(|at| at.saturating_sub(now.steady)))
+        });
+        if !deliveries.is_empty() {
+            return Ok(PullOutcome::Found(deliveries));
+        }
+        // The waker of a session that is ending may never be quiet.
+        let ready = if is_open { session.ready.clone() } else { Arc::default() };
+        let next_due = next_timer.filter(|_| is_open).map_or(SUPERVISE_INTERVAL, |time| time.min(SUPERVISE_INTERVAL));
+        Ok(PullOutcome::Nothing { ready, next_due: Some(next_due) })
+    }
+
+    pub(super) async fn settle_in_session(
+        &self,
+        queue: &str,
+        actions: Vec<(Receipt, Action)>,
+    ) -> Result<Vec<Settled>, BackendError> {
+        let Some(session) = self.session(queue).filter(|session| !session.closing.is_requested()) else {
+            return Ok(vec![Settled::LeaseLost; actions.len()]);
+        };
+        let tags: Vec<Option<u64>> = session.change(|window, now| {
+            actions.into_iter().map(|(receipt, action)| window.settle(receipt, action, now)).collect()
+        });
+        let is_moving = |tag: &Option<u64>| tag.is_some_and(|tag| session.read(|window, _| window.is_moving(tag)));
+        let mut moving: Vec<_> =
+            session.read(|window, _| tags.iter().filter(|tag| tag.is_some_and(|tag| window.is_moving(tag))).collect());
+        let all_moved = async {
+            while !moving.is_empty() {
+                let moved = session.moved.notified();
+                moving.retain(|tag| is_moving(tag));
+                if moving.is_empty() {
+                    break;
+                }
+                tokio::select! {
+                    () = moved => {}
+                    () = session.closed() => break,
+                }
+            }
+        };
+        let late = |_| self.kind().unconfirmed("a retry or a dead letter is still being sent");
+        timeout(MOVE_DEADLINE, all_moved).await.map_err(late)?;
+        // A message that did not move before the session ended comes again as it was.
+        let is_done = |tag: &Option<u64>| tag.is_some() && (moving.is_empty() || !is_moving(tag));
+        Ok(tags.iter().map(|tag| if is_done(tag) { Settled::Done } else { Settled::LeaseLost }).collect())
+    }
+
+    fn open_session(&self, queue: &Queue, settings: &SubscriptionSettings) -> Result<Arc<Session>, BackendError> {
+        let this = self.this.upgrade().filter(|_| self.owns(&queue.name)).ok_or(BackendError::NotOwner)?;
+        let mut sessions = self.sessions.lock();
+        if self.stop.is_requested() {
+            return Err(BackendError::NotOwner);
+        }
+        let claim = sessions.entry(queue.name.clone()).or_insert_with(|| {
+            let session = Arc::new(Session::new(queue.clone(), settings.clone(), self.environment.clone()));
+            self.tasks.spawn("consumer of a queue", this.run_session(session.clone()));
+            self.announce.notify_one();
+            Claim { session, since: self.environment.clock.now() }
+        });
+        Ok(claim.session.clone())
+    }
+
+    /// Closes the session of a queue, and waits until its messages are back at the broker.
+    pub(super) async fn close_session(&self, queue: &str) {
+        let Some(session) = self.session(queue) else { return };
+        session.closing.request();
+        ignore_error(timeout(OPEN_DEADLINE, session.ended()).await, "the next call to the broker fails instead");
+    }
+
+    async fn run_session(self: Arc<Self>, session: Arc<Session>) {
+        let outcome = tokio::select! {
+            outcome = self.broker.consume(&session) => outcome,
+            never = self.move_parcels(&session) => match never {},
+        };
+        let (queue, was_open) = (session.queue().name.as_str(), *session.phase.borrow() == Phase::Open);
+        if let Err(error) = &outcome {
+            let (error, held) = (reason_of(error), session.held_count());
+            tracing::warn!(
+                queue,
+                error = error.as_str(),
+                held,
+                "a consumer of the broker ended; its messages are delivered again"
+            );
+        }
+        if let (Err(error), false) = (&outcome, was_open) {
+            // It stays for a moment, so that pulls get its error instead of each trying to connect.
+            session.phase.send_replace(Phase::Failed(reason_of(error)));
+            ignore_error(timeout(RETRY_PAUSE, self.stop.requested()).await, "the pause is over");
+        }
+        session.closing.request();
+        self.counts.lock().note_end(&session);
+        self.sessions.lock().remove(queue);
+        session.phase.send_if_modified(|phase| {
+            let has_failed = matches!(phase, Phase::Failed(_));
+            if !has_failed {
+                *phase = Phase::Ended;
+            }
+            !has_failed
+        });
+        session.ready.notify_waiters();
+        self.announce.notify_one();
+    }
+
+    /// Publishes a session's retries, dead letters and delayed messages when they are due.
+    async fn move_parcels(&self, session: &Session) -> Infallible {
+        loop {
+            let parcels = session.change(|window, now| window.take_parcels(now));
+            if parcels.is_empty() {
+                let wait = session.read(|window, now| window.next_parcel().map(|at| at.saturating_sub(now.steady)));
+                ignore_error(
+                    timeout(wait.unwrap_or(SESSION_IDLE), session.parcels.notified()).await,
+                    "a parcel is due",
+                );
+                continue;
+            }
+            let outcomes = self.send_parcels(&parcels).await;
+            if let Some(error) = outcomes.iter().find_map(|outcome| outcome.as_ref().err()) {
+                let (queue, error) = (session.queue().name.as_str(), reason_of(error));
+                tracing::warn!(
+                    queue,
+                    error = error.as_str(),
+                    "a retry, dead letter or delayed message was not stored, and is sent again"
+                );
+            }
+            let confirmed = parcels.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
+            self.counts.lock().note_retries(
+                session.queue(),
+                confirmed.map(|(parcel, _)| parcel),
+                self.environment.clock.now(),
+            );
+            session.change(|window, now| {
+                parcels
+                    .iter()
+                    .zip(outcomes)
+                    .for_each(|(parcel, outcome)| window.moved(parcel.tag, outcome.is_ok(), now));
+            });
+            session.moved.notify_waiters();
+        }
+    }
+
+    /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
+    async fn send_parcels(&self, parcels: &[Parcel]) -> Vec<Result<(), BackendError>> {
+        let exists = |parcel: &Parcel| {
+            self.catalogue
+                .read()
+                .generation_of(&parcel.destination)
+                .is_some_and(|now| now <= parcel.envelope.generation)
+        };
+        let mut is_wanted: Vec<bool> = parcels.iter().map(exists).collect();
+        // This replica may not have read the latest definitions yet.
+        if is_wanted.contains(&false) {
+            if let Err(error) = self.write("marker", Change::Marker).await {
+                return parcels.iter().map(|_| Err(error.repeated(self.kind()))).collect();
+            }
+            is_wanted = parcels.iter().map(exists).collect();
+        }
+        let wanted = parcels.iter().zip(&is_wanted).filter(|(_, is_wanted)| **is_wanted);
+        let messages: Vec<(NewMessage, &Parcel)> =
+            wanted.map(|(parcel, _)| (parcel.message.to_new(), parcel)).collect();
+        let sending = messages
+            .iter()
+            .map(|(message, parcel)| (Outgoing { message, envelope: parcel.envelope.clone() }, &parcel.destination));
+        let mut outcomes = self.send(sending.collect()).await.into_iter();
+        let outcome =
+            |is_wanted| if is_wanted { outcomes.next().unwrap_or(Err(BackendError::Internal)) } else { Ok(()) };
+        is_wanted.into_iter().map(outcome).collect()
+    }
+
+    pub(super) async fn supervise_sessions(self: Arc<Self>) {
+        loop {
+            sleep(SUPERVISE_INTERVAL).await;
+            self.reconcile_sessions();
+            self.report_health();
+            let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
+            for session in sessions.iter().filter(|session| session.queue().topic.is_some()) {
+                let is_untouched = session.change(|window, now| {
+                    window.expire(now);
+                    window.is_untouched()
+                });
+                if is_untouched && session.idle_for() > SESSION_IDLE {
+                    session.closing.request();
+                }
+            }
+        }
+    }
+
+    /// Gives sessions their latest settings, closes those of deleted or lost queues, and opens those of delay steps.
+    pub(super) fn reconcile_sessions(&self) {
+        let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
+        for session in sessions {
+            let queue = session.queue();
+            let subscription = self.catalogue.read().subscriptions.get(&queue.name).cloned();
+            if !self.owns(&queue.name)
+                || (queue.topic.is_some() && subscription.as_ref().is_none_or(|one| one.queue != *queue))
+            {
+                session.closing.request();
+            } else if let Some(subscription) = subscription {
+                session.change(|window, _| window.settings.clone_from(&subscription.settings));
+            }
+        }
+        let steps = if self.has_started() { self.catalogue.read().steps.clone() } else { Default::default() };
+        for step in steps {
+            ignore_error(self.open_session(&step.queue(), &SubscriptionSettings::default()), "another replica owns it");
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! The definitions of topics and subscriptions, as every replica reads them from [`crate::Log::Catalogue`].
+//!
+//! Always true: the last record of a key alone says what the key is, so the broker may drop the earlier ones.
+
+use crate::broker::{Destination, Queue};
+use crate::delays::Step;
+use crate::names;
+use basics::{TenantName, Timestamp};
+use queue_engine::{Filter, Name, SubscriptionId, SubscriptionSettings};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A record of the catalogue, as docs/formats/queue-broker.md describes it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// Lets its writer recognise it.
+    pub(crate) nonce: u64,
+    #[serde(flatten)]
+    pub(crate) change: Change,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub(crate) enum Change {
+    Topic {
+        tenant: String,
+        topic: String,
+        created_at: i64,
+        generation: u32,
+    },
+    TopicDeleted {
+        name: String,
+        generation: u32,
+    },
+    Subscription {
+        tenant: String,
+        topic: String,
+        subscription: String,
+        created_at: i64,
+        generation: u32,
+        takes_backlog: bool,
+        settings: StoredSettings,
+    },
+    SubscriptionDeleted {
+        name: String,
+        generation: u32,
+    },
+    DelayStep {
+        seconds: u64,
+    },
+    /// Changes nothing. When its writer reads it, it has read all earlier records.
+    Marker,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct StoredSettings {
+    filter: Option<StoredFilter>,
+    max_attempts: u32,
+    lease_ms: u64,
+    backoff_min_ms: u64,
+    backoff_max_ms: u64,
+    note: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum StoredFilter {
+    Exact(String, String),
+    Prefix(String, String),
+    Suffix(String, String),
+    All(Vec<StoredFilter>),
+    Any(Vec<StoredFilter>),
+    Not(Box<StoredFilter>),
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Topic {
+    pub(crate) tenant: TenantName,
+    pub(crate) name: Name,
+    pub(crate) created_at: Timestamp,
+    pub(crate) generation: u32,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Subscription {
+    pub(crate) id: SubscriptionId,
+    pub(crate) queue: Queue,
+    pub(crate) created_at: Timestamp,
+    pub(crate) settings: SubscriptionSettings,
+}
+
+/// All definitions, by their names at the broker.
+#[derive(Debug, Default)]
+pub(crate) struct Catalogue {
+    pub(crate) topics: BTreeMap<String, Topic>,
+    pub(crate) subscriptions: BTreeMap<String, Arc<Subscription>>,
+    pub(crate) steps: BTreeSet<Step>,
+    /// The last generation of each name that was deleted.
+    deleted: BTreeMap<Destination, u32>,
+    /// Of the last record.
+    pub(crate) offset: u64,
+}
+
+impl Catalogue {
+    /// Applies a change; `None` if its names or settings are invalid.
+    pub(crate) fn apply(&mut self, change: Change) -> Option<()> {
+        match change {
+            Change::Topic { tenant, topic, created_at, generation } => {
+                let topic = Topic {
+                    tenant: tenant.parse().ok()?,
+                    name: topic.parse().ok()?,
+                    created_at: Timestamp(created_at),
+                    generation,
+                };
+                self.topics.insert(names::topic(&topic.tenant, &topic.name), topic);
+            }
+            Change::TopicDeleted { name, generation } => {
+                self.topics.remove(&name);
+                self.deleted.insert(Destination::Topic(name), generation);
+            }
+            Change::Subscription { tenant, topic, subscription, created_at, generation, takes_backlog, settings } => {
+                let id = SubscriptionId {
+                    tenant: tenant.parse().ok()?,
+                    topic: topic.parse().ok()?,
+                    subscription: subscription.parse().ok()?,
+                };
+                let settings = settings.read();
+                settings.check().ok()?;
+                let topic = Some(names::topic(&id.tenant, &id.topic));
+                let queue = Queue { name: names::queue(id.as_ref()), topic, takes_backlog, generation };
+                let subscription = Subscription { id, queue, created_at: Timestamp(created_at), settings };
+                self.subscriptions.insert(subscription.queue.name.clone(), Arc::new(subscription));
+            }
+            Change::SubscriptionDeleted { name, generation } => {
+                self.subscriptions.remove(&name);
+                self.deleted.insert(Destination::Queue(name), generation);
+            }
+            Change::DelayStep { seconds } => drop(self.steps.insert(Step(seconds))),
+            Change::Marker => {}
+        }
+        Some(())
+    }
+
+    /// The subscriptions of a topic, by its name at the broker.
+    pub(crate) fn subscriptions_of<'c>(&'c self, topic: &'c str) -> impl Iterator<Item = &'c Arc<Subscription>> {
+        let begun = self.subscriptions.range(format!("{topic}.")..format!("{topic}/"));
+        begun.map(|(_, one)| one).filter(move |one| one.queue.topic.as_deref() == Some(topic))
+    }
+
+    /// How many topics and subscriptions a tenant has.
+    pub(crate) fn count_of(&self, tenant: &TenantName) -> usize {
+        self.topics.values().filter(|topic| topic.tenant == *tenant).count()
+            + self.subscriptions.values().filter(|one| one.id.tenant == *tenant).count()
+    }
+
+    /// The generation of a destination; `None` if it does not exist.
+    pub(crate) fn generation_of(&self, destination: &Destination) -> Option<u32> {
+        match destination {
+            Destination::Topic(name) => Some(self.topics.get(name)?.generation),
+            Destination::Queue(name) | Destination::DeadLetters(name) => {
+                Some(self.subscriptions.get(name)?.queue.generation)
+            }
+        }
+    }
+
+    /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.
+    pub(crate) fn next_generation(&self, destination: &Destination) -> u32 {
+        self.deleted.get(destination).map_or(0, |last| last.saturating_add(1))
+    }
+}
+
+impl Subscription {
+    pub(crate) fn to_change(&self) -> Change {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        let settings = &self.settings;
+        Change::Subscription {
+            tenant: self.id.tenant.to_string(),
+            topic: self.id.topic.to_string(),
+            subscription: self.id.subscription.to_string(),
+            created_at: self.created_at.0,
+            generation: self.queue.generation,
+            takes_backlog: self.queue.takes_backlog,
+            settings: StoredSettings {
+                filter: settings.filter.as_ref().map(StoredFilter::of),
+                max_attempts: settings.attempts_max,
+                lease_ms: millis(settings.lease),
+                backoff_min_ms: millis(settings.backoff_min),
+                backoff_max_ms: millis(settings.backoff_max),
+                note: settings.note.clone(),
+            },
+        }
+    }
+}
+
+impl StoredSettings {
+    fn read(self) -> SubscriptionSettings {
+        SubscriptionSettings {
+            filter: self.filter.map(StoredFilter::read),
+            attempts_max: self.max_attempts,
+            lease: Duration::from_millis(self.lease_ms),
+            backoff_min: Duration::from_millis(self.backoff_min_ms),
+            backoff_max: Duration::from_millis(self.backoff_max_ms),
+            note: self.note,
+            ..SubscriptionSettings::default()
+        }
+    }
+}
+
+impl StoredFilter {
+    fn of(filter: &Filter) -> StoredFilter {
+        match filter {
+            Filter::Exact(name, text) => StoredFilter::Exact(name.clone(), text.clone()),
+            Filter::Prefix(name, text) => StoredFilter::Prefix(name.clone(), text.clone()),
+            Filter::Suffix(name, text) => StoredFilter::Suffix(name.clone(), text.clone()),
+            Filter::All(filters) => StoredFilter::All(filters.iter().map(StoredFilter::of).collect()),
+            Filter::Any(filters) => StoredFilter::Any(filters.iter().map(StoredFilter::of).collect()),
+            Filter::Not(filter) => StoredFilter::Not(Box::new(StoredFilter::of(filter))),
+        }
+    }
+
+    fn read(self) -> Filter {
+        match self {
+            StoredFilter::Exact(name, text) => Filter::Exact(name, text),
+            StoredFilter::Prefix(name, text) => Filter::Prefix(name, text),
+            StoredFilter::Suffix(name, text) => Filter::Suffix(name, text),
+            StoredFilter::All(filters) => Filter::All(filters.into_iter().map(StoredFilter::read).collect()),
+            StoredFilter::Any(filters) => Filter::Any(filters.into_iter().map(StoredFilter::read).collect()),
+            StoredFilter::Not(filter) => Filter::Not(Box::new(filter.read())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,47 @@
+//! Limits of the backends that use a broker, and what happens at each of them.
+
+use basics::MIB;
+use std::time::Duration;
+
+/// Longest wait for one response or confirm of the broker. The request then fails with a retry hint.
+pub const BROKER_DEADLINE: Duration = Duration::from_secs(10);
+/// How long a request waits for a replica that is starting, or for a session that is opening.
+pub(crate) const OPEN_DEADLINE: Duration = Duration::from_secs(15);
+/// How long a settlement waits until its retries and dead letters are confirmed. They are still sent afterwards.
+pub(crate) const MOVE_DEADLINE: Duration = Duration::from_secs(20);
+/// Pause before a failed connection or publish is tried again.
+pub const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The shortest wait of a pull: a message takes a moment from its confirm to its subscription's owner.
+pub(crate) const PULL_WAIT_MIN: Duration = Duration::from_millis(200);
+
+/// Memory for the fetched messages of one subscription. At the limit no more are fetched.
+pub(crate) const SESSION_BYTES_MAX: u64 = 64 * MIB;
+/// A session without pulls and leases returns its messages to the broker after this time.
+pub(crate) const SESSION_IDLE: Duration = Duration::from_secs(60);
+/// Topics and subscriptions of one tenant. At the limit a new one is refused.
+pub(crate) const DEFINITIONS_PER_TENANT_MAX: usize = 1_000;
+/// Longest name at the broker, with our prefixes: Kafka's limit. A longer one is refused.
+pub(crate) const NAME_BYTES_MAX: usize = 249;
+
+/// Dead letters that are read for one page. Further ones are listed once these are redriven or deleted.
+pub(crate) const DEAD_LISTED_MAX: usize = 10_000;
+/// Messages that a scan of dead letters or the spool handles at once.
+pub const BATCH_MESSAGES: u16 = 256;
+
+/// How often a replica announces itself.
+pub(crate) const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
+/// A replica that is silent for this long has ended, and others take its subscriptions.
+pub(crate) const REPLICA_TIMEOUT: Duration = Duration::from_secs(6);
+/// The same for one that also refuses connections.
+pub(crate) const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A replica that has not heard itself for this long is not ready.
+pub(crate) const OUTAGE_AFTER: Duration = Duration::from_secs(20);
+/// How long a changed definition waits for the other replicas to read it.
+pub(crate) const SPREAD_DEADLINE: Duration = Duration::from_secs(2);
+/// How often the counts for metrics are read from the broker.
+pub(crate) const COUNT_INTERVAL: Duration = Duration::from_secs(10);
+/// Subscriptions whose counts are read at once.
+pub(crate) const COUNTS_AT_ONCE: usize = 4;
+
+const _: () = assert!(ANNOUNCE_INTERVAL.as_millis() * 2 <= UNREACHABLE_TIMEOUT.as_millis());
+const _: () = assert!(BROKER_DEADLINE.as_secs() < OPEN_DEADLINE.as_secs());

@@ -1,0 +1,121 @@
+//! Which replicas run, and which of them owns a queue.
+//!
+//! Each replica announces itself through the broker every second, with the queues for which it has a session. A queue
+//! belongs to the replica that claims it, so adding replicas moves nothing. A queue that none claims belongs to the replica
+//! that rendezvous hashing picks.
+//!
+//! Always true: silence counts against another replica only while this one hears its own announcements. So an outage of
+//! the broker moves no queue.
+
+use crate::limits::{ANNOUNCE_INTERVAL, OUTAGE_AFTER, REPLICA_TIMEOUT, UNREACHABLE_TIMEOUT};
+use queue_backend::{Owner, ReplicaAddress};
+use serde::{Deserialize, Serialize};
+use service::Secret;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// A record of [`crate::Log::Replicas`].
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Announcement {
+    pub(crate) id: u64,
+    pub(crate) authority: String,
+    pub(crate) certificate: String,
+    pub(crate) token: String,
+    /// Whether it serves requests. It does not while it starts, nor after it has stopped.
+    pub(crate) is_serving: bool,
+    /// The offset of the last record of the catalogue that it has read.
+    pub(crate) catalogue_offset: u64,
+    /// The hashes of the names of its queues, each with the time of its claim in nanoseconds since 1970.
+    pub(crate) claims: Vec<(u64, i64)>,
+}
+
+#[derive(Debug)]
+struct Peer {
+    address: Arc<ReplicaAddress>,
+    catalogue_offset: u64,
+    claims: HashMap<u64, i64>,
+    /// On the steady clock.
+    heard_at: Duration,
+    /// On the clock that runs only while we hear ourselves.
+    heard_at_uptime: Duration,
+}
+
+/// The other replicas, as one of them sees them.
+#[derive(Debug)]
+pub(crate) struct Replicas {
+    id: u64,
+    peers: HashMap<u64, Peer>,
+    echo_at: Option<Duration>,
+    uptime: Duration,
+}
+
+/// What an announcement calls a queue.
+pub(crate) fn queue_hash(queue: &str) -> u64 {
+    xxh3_64(queue.as_bytes())
+}
+
+impl Replicas {
+    pub(crate) fn new(id: u64) -> Replicas {
+        Replicas { id, peers: HashMap::new(), echo_at: None, uptime: Duration::ZERO }
+    }
+
+    /// Notes an announcement, which may be our own.
+    pub(crate) fn hear(&mut self, announcement: Announcement, now: Duration) {
+        let Announcement { id, authority, certificate, token, is_serving, catalogue_offset, claims } = announcement;
+        if id == self.id {
+            let gap = self.echo_at.replace(now).map_or(Duration::ZERO, |before| now.saturating_sub(before));
+            self.uptime += gap.min(ANNOUNCE_INTERVAL);
+            let oldest = self.uptime.saturating_sub(REPLICA_TIMEOUT);
+            return self.peers.retain(|_, peer| peer.heard_at_uptime >= oldest);
+        }
+        if !is_serving {
+            return drop(self.peers.remove(&id));
+        }
+        let address = Arc::new(ReplicaAddress { id, authority, certificate, token: Secret::new(token) });
+        let claims = claims.into_iter().collect();
+        self.peers.insert(id, Peer { address, catalogue_offset, claims, heard_at: now, heard_at_uptime: self.uptime });
+    }
+
+    /// Forgets a replica that refuses connections, if it is silent too.
+    pub(crate) fn report_unreachable(&mut self, id: u64, now: Duration) {
+        self.peers.retain(|other, peer| *other != id || now.saturating_sub(peer.heard_at) < UNREACHABLE_TIMEOUT);
+    }
+
+    /// The owner of a queue. `claimed_at` is the time of our own claim, if we have a session. The latest claim wins, since
+    /// the session behind an earlier one has probably lost its connection.
+    pub(crate) fn owner(&self, queue: &str, claimed_at: Option<i64>) -> Owner {
+        let hash = queue_hash(queue);
+        let rank = |id: u64, claim: Option<i64>| (claim, xxh3_64_with_seed(&id.to_le_bytes(), hash));
+        let ranked = self.peers.iter().map(|(id, peer)| (rank(*id, peer.claims.get(&hash).copied()), peer));
+        match ranked.max_by_key(|(rank, _)| *rank) {
+            Some((best, peer)) if best > rank(self.id, claimed_at) => Owner::Replica(peer.address.clone()),
+            Some(_) | None => Owner::Here,
+        }
+    }
+
+    /// Tells whether all others have read the catalogue up to a record.
+    pub(crate) fn have_read(&self, offset: u64) -> bool {
+        self.peers.values().all(|peer| peer.catalogue_offset >= offset)
+    }
+
+    /// Tells whether announcements get through.
+    pub(crate) fn is_connected(&self, now: Duration) -> bool {
+        self.echo_at.is_some_and(|at| now.saturating_sub(at) < OUTAGE_AFTER)
+    }
+
+    /// Tells whether we have listened long enough to have heard every other replica.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.uptime >= ANNOUNCE_INTERVAL + ANNOUNCE_INTERVAL / 5
+    }
+
+    /// Replicas, with this one.
+    pub(crate) fn count(&self) -> usize {
+        1 + self.peers.len()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,198 @@
+//! One consumer of one queue, from its connection to its end: where the broker's client and the API meet.
+//!
+//! When a session ends, its leases are lost and the broker delivers its messages again.
+
+use crate::broker::{Queue, Received};
+use crate::envelope::{Envelope, Sequences};
+use crate::limits::SESSION_BYTES_MAX;
+use crate::window::{Now, Window};
+use basics::{Clock, MemoryBudget, Reservation};
+use parking_lot::Mutex;
+use queue_engine::SubscriptionSettings;
+use service::Shutdown;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{Notify, watch};
+
+/// What all sessions of a replica use.
+#[derive(Clone)]
+pub(crate) struct SessionEnvironment {
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) sequences: Arc<Sequences>,
+    pub(crate) memory: MemoryBudget,
+    pub(crate) prefetch: u16,
+}
+
+impl SessionEnvironment {
+    pub(crate) fn now(&self) -> Now {
+        Now { wall: self.clock.now(), steady: self.clock.monotonic() }
+    }
+}
+
+/// How far a session has come.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Opening,
+    Open,
+    /// It never opened, for this reason.
+    Failed(String),
+    /// It has given its messages back.
+    Ended,
+}
+
+/// The messages that one replica has fetched from a queue.
+pub struct Session {
+    queue: Queue,
+    environment: SessionEnvironment,
+    state: Mutex<State>,
+    pub(crate) phase: watch::Sender<Phase>,
+    pub(crate) closing: Shutdown,
+    /// Wakes one pull.
+    pub(crate) ready: Arc<Notify>,
+    /// Wakes the task that publishes parcels.
+    pub(crate) parcels: Notify,
+    /// Wakes the settlements that wait for their parcels.
+    pub(crate) moved: Notify,
+    acks: Notify,
+}
+
+struct State {
+    window: Window,
+    memory: Option<Reservation>,
+    /// The window holds more than it may, or than the budget has room for.
+    is_out_of_memory: bool,
+    /// The last pull, on the steady clock.
+    used_at: Duration,
+}
+
+impl Session {
+    pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, environment: SessionEnvironment) -> Session {
+        let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
+        let (memory, used_at) = (environment.memory.try_reserve(0), environment.clock.monotonic());
+        Session {
+            queue,
+            environment,
+            state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at }),
+            phase: watch::Sender::new(Phase::Opening),
+            closing: Shutdown::new(),
+            ready: Arc::default(),
+            parcels: Notify::new(),
+            moved: Notify::new(),
+            acks: Notify::new(),
+        }
+    }
+
+    /// The queue that it consumes.
+    pub fn queue(&self) -> &Queue {
+        &self.queue
+    }
+
+    /// How many unacknowledged messages it may hold.
+    pub fn prefetch(&self) -> u16 {
+        self.environment.prefetch
+    }
+
+    /// How many bytes of them it may hold.
+    pub fn bytes_max(&self) -> u64 {
+        SESSION_BYTES_MAX.min(self.environment.memory.limit_bytes() / 2)
+    }
+
+    /// Reports that the consumer runs, so that an empty window means an empty queue.
+    pub fn opened(&self) {
+        self.phase.send_if_modified(|phase| {
+            let was_opening = *phase == Phase::Opening;
+            if was_opening {
+                *phase = Phase::Open;
+            }
+            was_opening
+        });
+    }
+
+    /// Hands over messages from the broker, in order.
+    pub fn deliver(&self, batch: Vec<Received>) {
+        let now = self.environment.clock.now();
+        let open = |received: Received| (received.tag, Envelope::open(received, &self.environment.sequences, now));
+        let batch: Vec<_> = batch.into_iter().map(open).collect();
+        self.change(|window, now| {
+            batch.into_iter().for_each(|(tag, (message, envelope))| window.add(tag, message, envelope, now));
+        });
+    }
+
+    /// How many messages it holds.
+    pub fn held_count(&self) -> usize {
+        self.state.lock().window.len()
+    }
+
+    /// Tells whether it must not be given more messages for lack of memory. It always has room for one.
+    pub fn is_out_of_memory(&self) -> bool {
+        self.state.lock().is_out_of_memory
+    }
+
+    /// Waits until there are tags to acknowledge. Cancel safe.
+    pub async fn acks_due(&self) {
+        self.acks.notified().await;
+    }
+
+    /// Takes the tags of the messages to acknowledge at the broker.
+    pub fn take_acks(&self) -> Vec<u64> {
+        self.state.lock().window.take_acks()
+    }
+
+    /// Waits until the consumer has to send its last acknowledgements and end. Cancel safe.
+    pub async fn closed(&self) {
+        self.closing.requested().await;
+    }
+
+    /// Ends its leases. A consumer that fails calls it before it takes time to leave the broker.
+    pub fn close(&self) {
+        self.closing.request();
+    }
+
+    /// Changes the window, and wakes the tasks for which it then has work.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Window, Now) -> T) -> T {
+        let (now, mut state) = (self.environment.now(), self.state.lock());
+        let (parcel_before, timer_before) = (state.window.next_parcel(), state.window.next_timer());
+        let result = change(&mut state.window, now);
+        let bytes = state.window.bytes();
+        let is_reserved = state.memory.as_mut().is_some_and(|memory| {
+            memory.shrink_to(bytes);
+            memory.try_grow_to(bytes)
+        });
+        state.is_out_of_memory = bytes > 0 && (!is_reserved || bytes >= self.bytes_max());
+        let window = &state.window;
+        let is_earlier =
+            |next: Option<Duration>, before: Option<Duration>| next.is_some_and(|at| before.is_none_or(|was| at < was));
+        // A waiting pull sleeps until the first timer that it saw.
+        if window.has_ready() || is_earlier(window.next_timer(), timer_before) {
+            self.ready.notify_one();
+        }
+        if is_earlier(window.next_parcel(), parcel_before) {
+            self.parcels.notify_one();
+        }
+        if window.has_acks() {
+            self.acks.notify_one();
+        }
+        result
+    }
+
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Window, Now) -> T) -> T {
+        read(&self.state.lock().window, self.environment.now())
+    }
+
+    /// Notes a pull.
+    pub(crate) fn touch(&self) {
+        self.state.lock().used_at = self.environment.clock.monotonic();
+    }
+
+    /// The time since the last pull.
+    pub(crate) fn idle_for(&self) -> Duration {
+        self.environment.clock.monotonic().saturating_sub(self.state.lock().used_at)
+    }
+
+    /// Waits until it has given its messages back, or failed.
+    pub(crate) async fn ended(&self) {
+        let mut phase = self.phase.subscribe();
+        let ended = phase.wait_for(|phase| matches!(phase, Phase::Failed(_) | Phase::Ended)).await;
+        basics::ignore_error(ended, "the sender outlives this call");
+    }
+}

@@ -1,0 +1,361 @@
+//! The messages of one queue that a replica has fetched and not yet acknowledged: their leases, pauses and ordering keys.
+//!
+//! It decides only. The session acknowledges the tags of [`Window::take_acks`], and publishes the parcels of
+//! [`Window::take_parcels`].
+//!
+//! Always true:
+//! - of the messages with one ordering key only the oldest is ever leased, and it stays here during its retry pause;
+//! - a message leaves only by being acknowledged, and one that moves only after [`Window::moved`] confirms its copy.
+
+use crate::broker::{Destination, Queue};
+use crate::envelope::{Envelope, cut};
+use crate::limits::RETRY_PAUSE;
+use basics::Timestamp;
+use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
+use queue_engine::{
+    Action, DeadReason, Delivery, Message, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
+};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::time::Duration;
+
+/// The memory of a held message beyond its bytes.
+const HELD_BYTES: u64 = 320;
+
+/// What both clocks show. Leases and pauses use the steady one, and times in headers the wall clock.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Now {
+    pub(crate) wall: Timestamp,
+    pub(crate) steady: Duration,
+}
+
+/// A message that has to be published elsewhere before it is acknowledged.
+#[derive(Debug)]
+pub(crate) struct Parcel {
+    pub(crate) tag: u64,
+    pub(crate) message: Message,
+    pub(crate) envelope: Envelope,
+    pub(crate) destination: Destination,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// An older message has its ordering key.
+    Blocked,
+    Ready,
+    Leased {
+        until: Duration,
+    },
+    /// Ready again, but its last receipt still counts.
+    LeaseEnded,
+    Pausing {
+        until: Duration,
+    },
+    /// Becomes a parcel at this time.
+    Leaving {
+        at: Duration,
+    },
+    /// Its parcel is being published.
+    Moving,
+}
+
+#[derive(Debug)]
+struct Held {
+    message: Message,
+    envelope: Envelope,
+    /// The hash of its ordering key; 0 if it holds none.
+    key: u64,
+    state: State,
+    deliveries: u32,
+}
+
+/// The fetched messages of a queue, by their tags.
+#[derive(Debug)]
+pub(crate) struct Window {
+    session: u64,
+    queue: Queue,
+    pub(crate) settings: SubscriptionSettings,
+    pub(crate) counts: SubscriptionCounts,
+    held: BTreeMap<u64, Held>,
+    ready: BTreeSet<u64>,
+    /// When leases and pauses end.
+    timers: BTreeSet<(Duration, u64)>,
+    leaving: BTreeSet<(Duration, u64)>,
+    by_key: HashMap<u64, VecDeque<u64>>,
+    acks: Vec<u64>,
+    bytes: u64,
+}
+
+impl Window {
+    pub(crate) fn new(session: u64, queue: Queue, settings: SubscriptionSettings) -> Window {
+        Window {
+            session,
+            queue,
+            settings,
+            counts: SubscriptionCounts::default(),
+            held: BTreeMap::new(),
+            ready: BTreeSet::new(),
+            timers: BTreeSet::new(),
+            leaving: BTreeSet::new(),
+            by_key: HashMap::new(),
+            acks: Vec::new(),
+            bytes: 0,
+        }
+    }
+
+    /// Adds a message that the broker has delivered.
+    pub(crate) fn add(&mut self, tag: u64, message: Message, mut envelope: Envelope, now: Now) {
+        let is_step = self.queue.topic.is_none();
+        if !is_step {
+            // Any client of the broker can write these headers into a topic.
+            (envelope.dead, envelope.delayed, envelope.generation) = (None, None, self.queue.generation);
+        }
+        let is_expired = !is_step && envelope.expires_at.is_some_and(|at| at <= now.wall);
+        let is_filtered = self.settings.filter.as_ref().is_some_and(|filter| !filter.matches(&message));
+        if is_expired || is_filtered || (is_step && envelope.delayed.is_none()) {
+            self.counts.expired += u64::from(is_expired);
+            self.acks.push(tag);
+            return;
+        }
+        if !is_step && message.stored_len() as u64 > MESSAGE_BYTES_MAX {
+            envelope.error = "the message is larger than the 16 MiB that a consumer can pull".to_owned();
+            envelope.dead = Some((DeadReason::Refused, now.wall));
+        }
+        let leaves_in = match &envelope.delayed {
+            Some((_, wake_at)) => Some(wake_at.since(now.wall)),
+            None => (envelope.dead.is_some() || envelope.deliver_at > Some(now.wall)).then_some(Duration::ZERO),
+        };
+        let key = if leaves_in.is_some() { 0 } else { message.key_hash() };
+        let is_blocked = key != 0 && self.by_key.contains_key(&key);
+        if key != 0 {
+            self.by_key.entry(key).or_default().push_back(tag);
+        }
+        self.bytes += HELD_BYTES + message.stored_len() as u64;
+        self.held.insert(tag, Held { message, envelope, key, state: State::Blocked, deliveries: 0 });
+        match leaves_in {
+            Some(time) => self.set(tag, State::Leaving { at: now.steady.saturating_add(time) }),
+            None if is_blocked => {}
+            None => self.set(tag, State::Ready),
+        }
+    }
+
+    /// Leases the oldest messages that are ready.
+    pub(crate) fn pull(&mut self, request: PullRequest, now: Now) -> Vec<Delivery> {
+        self.end_timers(now);
+        let lease = request.lease.unwrap_or(self.settings.lease);
+        let (mut deliveries, mut bytes) = (Vec::new(), 0);
+        while deliveries.len() < request.messages_max.clamp(1, PULL_MESSAGES_MAX)
+            && (deliveries.is_empty() || bytes < request.bytes_max)
+            && let Some(&tag) = self.ready.first()
+            && let Some(held) = self.held.get_mut(&tag)
+        {
+            let envelope = &mut held.envelope;
+            if envelope.expires_at.is_some_and(|at| at <= now.wall) {
+                self.counts.expired += 1;
+                self.remove(tag);
+                continue;
+            }
+            if envelope.attempts >= self.settings.attempts_max {
+                if envelope.error.is_empty() {
+                    "its lease ended".clone_into(&mut envelope.error);
+                }
+                self.give_up(tag, DeadReason::AttemptsUsed, now);
+                continue;
+            }
+            self.counts.delivered += 1;
+            self.counts.redelivered += u64::from(held.deliveries > 0 || envelope.attempts > 0);
+            envelope.attempts += 1;
+            held.deliveries = held.deliveries.wrapping_add(1);
+            bytes += held.message.stored_len() as u64;
+            deliveries.push(Delivery {
+                receipt: Receipt::of_session(self.session, tag, held.deliveries),
+                message: held.message.clone(),
+                attempt: envelope.attempts,
+                is_last_attempt: envelope.attempts >= self.settings.attempts_max,
+                lease_until: now.wall.saturating_add(lease),
+                expires_in: envelope.expires_at.map(|at| at.since(now.wall)),
+            });
+            self.set(tag, State::Leased { until: now.steady.saturating_add(lease) });
+        }
+        deliveries
+    }
+
+    /// Applies an action, and returns the message's tag; `None` if the receipt is not that of its current lease.
+    pub(crate) fn settle(&mut self, receipt: Receipt, action: Action, now: Now) -> Option<u64> {
+        let (tag, delivery) = receipt.in_session(self.session)?;
+        let is_leased = |held: &&mut Held| matches!(held.state, State::Leased { .. } | State::LeaseEnded);
+        let held = self.held.get_mut(&tag).filter(is_leased).filter(|held| held.deliveries == delivery)?;
+        let envelope = &mut held.envelope;
+        if let Action::Nack { error, .. } | Action::Postpone { error, .. } | Action::Reject { error, .. } = &action {
+            envelope.error = cut(error);
+        }
+        if matches!(action, Action::Release | Action::Postpone { .. }) {
+            envelope.attempts = envelope.attempts.saturating_sub(1);
+        }
+        let (attempts, lot) = (envelope.attempts, envelope.sequence.wrapping_mul(0x9e37_79b9));
+        match action {
+            Action::Ack => {
+                self.counts.done += 1;
+                self.remove(tag);
+            }
+            Action::Nack { .. } if attempts >= self.settings.attempts_max => {
+                self.give_up(tag, DeadReason::AttemptsUsed, now);
+            }
+            Action::Nack { delay, .. } => self.retry(tag, delay.unwrap_or(self.settings.backoff(attempts, lot)), now),
+            Action::Postpone { delay, .. } => self.retry(tag, delay, now),
+            Action::Release => self.set(tag, State::Ready),
+            Action::Extend(lease) => self.set(tag, State::Leased { until: now.steady.saturating_add(lease) }),
+            Action::Reject { reason, .. } => self.give_up(tag, reason, now),
+        }
+        Some(tag)
+    }
+
+    /// The messages that are due to be published elsewhere, in order. Each needs a call of [`Window::moved`].
+    pub(crate) fn take_parcels(&mut self, now: Now) -> Vec<Parcel> {
+        let mut tags: Vec<u64> = self.leaving.range(..=(now.steady, u64::MAX)).map(|(_, tag)| *tag).collect();
+        tags.sort_unstable();
+        tags.iter().for_each(|tag| self.set(*tag, State::Moving));
+        let parcel = |tag: u64| {
+            let Held { message, envelope, .. } = self.held.get(&tag)?;
+            let destination = match (&envelope.dead, &envelope.delayed) {
+                (_, Some((destination, _))) => destination.clone(),
+                (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
+                (None, None) => Destination::Queue(self.queue.name.clone()),
+            };
+            Some(Parcel { tag, message: message.clone(), envelope: envelope.clone(), destination })
+        };
+        tags.into_iter().filter_map(parcel).collect()
+    }
+
+    /// Records whether the broker has confirmed a parcel. If not, it is sent again after a pause.
+    pub(crate) fn moved(&mut self, tag: u64, is_confirmed: bool, now: Now) {
+        if !is_confirmed {
+            return self.set(tag, State::Leaving { at: now.steady.saturating_add(RETRY_PAUSE) });
+        }
+        self.counts.dead_lettered += u64::from(self.held.get(&tag).is_some_and(|held| held.envelope.dead.is_some()));
+        self.remove(tag);
+    }
+
+    /// Removes the waiting messages that have expired.
+    pub(crate) fn expire(&mut self, now: Now) {
+        self.end_timers(now);
+        let is_waiting = |state| !matches!(state, State::Leased { .. } | State::Leaving { .. } | State::Moving);
+        let is_expired =
+            |held: &Held| is_waiting(held.state) && held.envelope.expires_at.is_some_and(|at| at <= now.wall);
+        let tags: Vec<u64> = self.held.iter().filter(|(_, held)| is_expired(held)).map(|(tag, _)| *tag).collect();
+        self.counts.expired += tags.len() as u64;
+        tags.into_iter().for_each(|tag| self.remove(tag));
+    }
+
+    /// The tags to acknowledge at the broker.
+    pub(crate) fn take_acks(&mut self) -> Vec<u64> {
+        std::mem::take(&mut self.acks)
+    }
+
+    pub(crate) fn has_acks(&self) -> bool {
+        !self.acks.is_empty()
+    }
+
+    pub(crate) fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
+    /// When the next lease or pause ends, on the steady clock.
+    pub(crate) fn next_timer(&self) -> Option<Duration> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+
+    /// When the next parcel is due, on the steady clock.
+    pub(crate) fn next_parcel(&self) -> Option<Duration> {
+        self.leaving.first().map(|(at, _)| *at)
+    }
+
+    /// Tells whether a message still waits for the confirm of its copy.
+    pub(crate) fn is_moving(&self, tag: u64) -> bool {
+        self.held.get(&tag).is_some_and(|held| matches!(held.state, State::Leaving { .. } | State::Moving))
+    }
+
+    /// Tells whether giving all messages back would forget nothing: no lease, no pause, no attempt.
+    pub(crate) fn is_untouched(&self) -> bool {
+        let is_waiting = |held: &Held| matches!(held.state, State::Ready | State::Blocked);
+        self.held.values().all(|held| is_waiting(held) && (held.deliveries == 0 || held.envelope.attempts == 0))
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.held.len()
+    }
+
+    /// The memory of its messages.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    pub(crate) fn leased_count(&self, now: Now) -> u64 {
+        self.held.values().filter(|held| matches!(held.state, State::Leased { until } if until > now.steady)).count()
+            as u64
+    }
+
+    /// When its oldest message was published.
+    pub(crate) fn oldest_at(&self) -> Option<Timestamp> {
+        self.held.values().map(|held| held.message.published_at()).min()
+    }
+
+    fn retry(&mut self, tag: u64, pause: Duration, now: Now) {
+        let Some(held) = self.held.get_mut(&tag) else { return };
+        if held.key != 0 {
+            return self.set(tag, State::Pausing { until: now.steady.saturating_add(pause) });
+        }
+        held.envelope.deliver_at = Some(now.wall.saturating_add(pause));
+        self.set(tag, State::Leaving { at: now.steady });
+    }
+
+    fn give_up(&mut self, tag: u64, reason: DeadReason, now: Now) {
+        if let Some(held) = self.held.get_mut(&tag) {
+            (held.envelope.dead, held.envelope.deliver_at) = (Some((reason, now.wall)), None);
+        }
+        self.set(tag, State::Leaving { at: now.steady });
+    }
+
+    fn end_timers(&mut self, now: Now) {
+        while let Some(&(_, tag)) = self.timers.first().filter(|(at, _)| *at <= now.steady) {
+            let was_leased = self.held.get(&tag).is_some_and(|held| matches!(held.state, State::Leased { .. }));
+            self.set(tag, if was_leased { State::LeaseEnded } else { State::Ready });
+        }
+    }
+
+    /// Changes the state of a message, and the indexes with it.
+    fn set(&mut self, tag: u64, state: State) {
+        let Some(held) = self.held.get_mut(&tag) else { return };
+        match std::mem::replace(&mut held.state, state) {
+            State::Ready | State::LeaseEnded => drop(self.ready.remove(&tag)),
+            State::Leased { until } | State::Pausing { until } => drop(self.timers.remove(&(until, tag))),
+            State::Leaving { at } => drop(self.leaving.remove(&(at, tag))),
+            State::Blocked | State::Moving => {}
+        }
+        match state {
+            State::Ready | State::LeaseEnded => drop(self.ready.insert(tag)),
+            State::Leased { until } | State::Pausing { until } => drop(self.timers.insert((until, tag))),
+            State::Leaving { at } => drop(self.leaving.insert((at, tag))),
+            State::Blocked | State::Moving => {}
+        }
+    }
+
+    /// Acknowledges a message, and releases the next one with its key.
+    fn remove(&mut self, tag: u64) {
+        self.set(tag, State::Moving);
+        let Some(held) = self.held.remove(&tag) else { return };
+        self.bytes -= HELD_BYTES + held.message.stored_len() as u64;
+        self.acks.push(tag);
+        let Some(waiting) = self.by_key.get_mut(&held.key) else { return };
+        if waiting.front() != Some(&tag) {
+            return waiting.retain(|other| *other != tag);
+        }
+        waiting.pop_front();
+        match waiting.front().copied() {
+            Some(next) => self.set(next, State::Ready),
+            None => drop(self.by_key.remove(&held.key)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

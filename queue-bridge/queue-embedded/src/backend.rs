@@ -1,0 +1,193 @@
+//! [`QueueBackend`] for the embedded queue.
+
+use crate::Embedded;
+use crate::durable::{blocking, callback, durable, durable_off_loop};
+use crate::limits::INLINE_RECEIPTS_MAX;
+use async_trait::async_trait;
+use basics::{MemoryBudget, TenantName};
+use queue_backend::limits::INLINE_BYTES_MAX;
+use queue_backend::{BackendError, BackendKind, PullOutcome, QueueBackend, SubscriptionChange, TopicChange, Verdicts};
+use queue_engine::{
+    Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Pulled, QueueError, Receipt, Redriven, Selected,
+    Settled, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
+};
+use service::BodyLimits;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What encoding a message costs beyond its payload and headers, counted in bytes.
+const MESSAGE_BYTES: usize = 256;
+/// The same for a header.
+const HEADER_BYTES: usize = 64;
+
+fn encoding_work(message: &NewMessage) -> u64 {
+    let headers = message.headers.iter().map(|(name, value)| HEADER_BYTES + name.len() + value.bytes().len());
+    (MESSAGE_BYTES + message.payload.len() + headers.sum::<usize>()) as u64
+}
+
+#[async_trait]
+impl QueueBackend for Embedded {
+    fn kind(&self) -> BackendKind {
+        BackendKind::Embedded
+    }
+
+    async fn publish(
+        &self,
+        tenant: &TenantName,
+        topic: &Name,
+        messages: Arc<[NewMessage]>,
+    ) -> Result<Verdicts, BackendError> {
+        let (done, waiting) = callback();
+        if messages.iter().map(encoding_work).sum::<u64>() <= INLINE_BYTES_MAX {
+            self.engine.publish(tenant, topic, &messages, done)?;
+        } else {
+            let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+            blocking(move || engine.publish(&tenant, &topic, &messages, done)).await?;
+        }
+        Ok(waiting.await?.into_iter().map(|verdict| verdict.map_err(BackendError::Queue)).collect())
+    }
+
+    async fn subscribe(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        Ok(self.engine.subscribe(of).map(drop)?)
+    }
+
+    async fn pull(
+        &self,
+        of: SubscriptionRef<'_>,
+        request: PullRequest,
+        memory: &MemoryBudget,
+    ) -> Result<PullOutcome, BackendError> {
+        let subscription = self.engine.subscription_number(of)?;
+        // Made before pulling, so that a wake-up in between leaves a permit.
+        let ready = self.waiters.of(subscription.0);
+        // Skipping many messages moves to a blocking thread.
+        let mut is_long = false;
+        // Covers what was read from the disk until the lease is durable.
+        let mut read = None;
+        loop {
+            let ((done, waiting), engine) = (callback(), self.engine.clone());
+            let pull = move || engine.pull(subscription, request, done);
+            match if is_long { blocking(pull).await? } else { pull()? } {
+                Pulled::Messages(deliveries) => {
+                    // There may be more messages for the next waiting pull.
+                    ready.notify_one();
+                    return match waiting.await {
+                        Ok(()) => Ok(PullOutcome::Found(deliveries)),
+                        Err(BackendError::WriteLate) => Err(BackendError::LeaseLate),
+                        Err(error) => Err(error),
+                    };
+                }
+                Pulled::Nothing { next_due } => return Ok(PullOutcome::Nothing { ready, next_due }),
+                Pulled::Unread(group) => {
+                    drop(read.take());
+                    let bytes_max = group.bytes().min(memory.limit_bytes() / 2);
+                    read = Some(BodyLimits { budget: memory.clone(), bytes_max }.reserve(bytes_max).await?);
+                    let engine = self.engine.clone();
+                    blocking(move || engine.read(&group)).await?;
+                }
+                Pulled::Again => is_long = true,
+            }
+        }
+    }
+
+    async fn settle(
+        &self,
+        of: SubscriptionRef<'_>,
+        actions: Vec<(Receipt, Action)>,
+    ) -> Result<Vec<Settled>, BackendError> {
+        if actions.len() <= INLINE_RECEIPTS_MAX {
+            return durable(|done| self.engine.settle(of, actions, done)).await;
+        }
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        durable_off_loop(move |done| engine.settle(of.as_ref(), actions, done)).await
+    }
+
+    async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError> {
+        let (engine, tenant) = (self.engine.clone(), tenant.clone());
+        blocking(move || Ok(engine.topics(Some(&tenant)))).await
+    }
+
+    async fn topic(&self, tenant: &TenantName, topic: &Name) -> Result<TopicView, BackendError> {
+        Ok(self.engine.topic(tenant, topic)?)
+    }
+
+    async fn change_topic(&self, tenant: &TenantName, topic: &Name, change: TopicChange) -> Result<(), BackendError> {
+        durable(|done| self.engine.change_topic(tenant, topic, change, done)).await
+    }
+
+    async fn delete_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+        durable(|done| self.engine.delete_topic(tenant, topic, done)).await
+    }
+
+    async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, most: PageSize) -> Result<Page, BackendError> {
+        let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+        blocking(move || engine.browse(&tenant, &topic, from, most)).await
+    }
+
+    async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
+        Ok(self.engine.subscription(of)?)
+    }
+
+    async fn change_subscription(
+        &self,
+        of: SubscriptionRef<'_>,
+        change: SubscriptionChange,
+        start: TopicPosition,
+    ) -> Result<(), BackendError> {
+        let next = match self.sequence_of(of, start).await {
+            // The topic is created with the subscription, and has no messages yet.
+            Err(BackendError::Queue(QueueError::NoTopic(_))) => 1,
+            found => found?,
+        };
+        durable(|done| self.engine.change_subscription(of, change, next, done)).await
+    }
+
+    async fn delete_subscription(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        durable(|done| self.engine.delete_subscription(of, done)).await
+    }
+
+    async fn seek(&self, of: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
+        let next = self.sequence_of(of, to).await?;
+        durable(|done| self.engine.seek(of, next, done)).await
+    }
+
+    async fn dead_letters(
+        &self,
+        of: SubscriptionRef<'_>,
+        from: u64,
+        most: PageSize,
+    ) -> Result<(Vec<DeadLetter>, Option<u64>), BackendError> {
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        blocking(move || engine.dead_letters(of.as_ref(), from, most)).await
+    }
+
+    async fn redrive(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<Redriven, BackendError> {
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        durable_off_loop(move |done| engine.redrive(of.as_ref(), &which, done)).await
+    }
+
+    async fn delete_dead(&self, of: SubscriptionRef<'_>, which: Selected) -> Result<usize, BackendError> {
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        durable_off_loop(move |done| engine.delete_dead(of.as_ref(), &which, done)).await
+    }
+
+    fn noted_subscriptions(&self) -> Vec<(SubscriptionId, String)> {
+        self.engine.noted_subscriptions()
+    }
+
+    fn snapshot(&self) -> Vec<TopicView> {
+        self.engine.topics(None)
+    }
+
+    async fn stop(&self, within: Duration) -> Vec<&'static str> {
+        let Some((threads, _lock)) = self.running.lock().take() else { return Vec::new() };
+        threads.stop(within).await
+    }
+}
+
+impl Embedded {
+    async fn sequence_of(&self, of: SubscriptionRef<'_>, place: TopicPosition) -> Result<u64, BackendError> {
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        blocking(move || engine.sequence_of(&of.tenant, &of.topic, place)).await
+    }
+}

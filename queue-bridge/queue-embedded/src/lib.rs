@@ -1,0 +1,83 @@
+//! The embedded queue as a backend: `queue-engine`, with the threads that it needs and a way to await its writes.
+//!
+//! Always true: no call blocks the event loop on the disk.
+//!
+//! Start at [`Embedded::open`].
+
+mod backend;
+mod durable;
+mod error;
+mod limits;
+mod threads;
+mod waiters;
+
+pub use error::OpenError;
+
+use parking_lot::Mutex;
+use queue_backend::BackendError;
+use queue_engine::{Engine, EngineEnvironment, EngineSettings, OpenReport, Opened, SubscriptionRef};
+use service::{DataLock, Environment, MaintenanceLock};
+use std::sync::Arc;
+use threads::Threads;
+use waiters::Waiters;
+
+/// The embedded queue, with its threads running. [`queue_backend::QueueBackend::stop`] ends them.
+pub struct Embedded {
+    engine: Engine,
+    waiters: Arc<Waiters>,
+    /// Taken when it stops.
+    running: Mutex<Option<(Threads, DataLock)>>,
+}
+
+impl Embedded {
+    /// Locks the directory of `settings`, recovers its data and starts the threads. Blocks on the disk.
+    ///
+    /// # Errors
+    /// When any of these fails; nothing is left running.
+    pub fn open(settings: EngineSettings, environment: &Environment) -> Result<Embedded, OpenError> {
+        let (lock, maintenance) = (DataLock::take(&settings.dir)?, MaintenanceLock::open(&settings.dir)?);
+        let waiters = Arc::new(Waiters::default());
+        let woken = waiters.clone();
+        let engine_environment = EngineEnvironment {
+            disk: environment.disk.clone(),
+            clock: environment.clock.clone(),
+            budget: environment.budget.clone(),
+            salt_seed: environment.salt_seed,
+            run_id: service::clock::random_u64(),
+            on_ready: Box::new(move |subscription| woken.wake(subscription)),
+        };
+        let no_backup = maintenance.hold();
+        let Opened { engine, wal_writer, segment_preparer, report } = queue_engine::open(settings, engine_environment)?;
+        drop(no_backup);
+        log_opened(&report);
+        let health = environment.health.clone();
+        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance)?;
+        Ok(Embedded { engine, waiters, running: Mutex::new(Some((threads, lock))) })
+    }
+
+    /// The engine, for its figures and for calls that need not be awaited.
+    pub fn engine(&self) -> &Engine {
+        &self.engine
+    }
+
+    /// Releases every leased message of a subscription whose only consumer restarts, so that they come first again.
+    ///
+    /// # Errors
+    /// When there is no such subscription, or the log fails.
+    pub async fn take_back(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        durable::durable(|done| self.engine.take_back(of, done)).await.map(drop)
+    }
+}
+
+fn log_opened(report: &OpenReport) {
+    let OpenReport { recovery, entries, lost_entries, damaged_parts } = report;
+    if *entries > 0 {
+        tracing::info!(entries, live_bytes = recovery.live_bytes, "queue read back");
+    }
+    if *lost_entries > 0 {
+        tracing::error!(lost_entries, "the write-ahead log of the queue is damaged, acknowledged entries are lost");
+    }
+    for part in damaged_parts {
+        tracing::error!(part = part.as_str(), "a part of the queue is missing or truncated; its messages are skipped");
+    }
+}

@@ -1,0 +1,236 @@
+//! Configures the clients of librdkafka, keeps their blocking calls off the event loop, and explains their errors.
+
+use crate::settings::KafkaSettings;
+use parking_lot::Mutex;
+use queue_backend::{BackendError, BackendKind};
+use queue_broker::limits::BROKER_DEADLINE;
+use queue_broker::names::INTERNAL_PREFIX;
+use rdkafka::admin::AdminClient;
+use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::consumer::{Consumer, ConsumerContext, StreamConsumer};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::producer::FutureProducer;
+use rdkafka::{ClientContext, Offset, TopicPartitionList};
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+pub(super) const KIND: BackendKind = BackendKind::Kafka;
+/// The largest message of our own topics, which have to take every message that a publisher's topic took.
+pub(super) const MESSAGE_BYTES_MAX: &str = "67108864";
+
+/// Defaults for every client, which the operator's properties replace.
+const DEFAULTS: [(&str, &str); 5] = [
+    ("client.id", "outrigger"),
+    ("message.max.bytes", MESSAGE_BYTES_MAX),
+    ("reconnect.backoff.max.ms", "1000"),
+    ("socket.keepalive.enable", "true"),
+    ("topic.metadata.propagation.max.ms", "3000"),
+];
+const PRODUCER_DEFAULTS: [(&str, &str); 4] = [
+    // The partitioner of the Java client, so that a key has the same partition for most native publishers.
+    ("partitioner", "murmur2_random"),
+    ("linger.ms", "0"),
+    ("delivery.timeout.ms", "10000"),
+    ("queue.buffering.max.kbytes", "262144"),
+];
+/// librdkafka fetches ahead by these, on top of what a session holds. Its own defaults take 64 MiB for each consumer.
+const CONSUMER_DEFAULTS: [(&str, &str); 8] = [
+    ("queued.min.messages", "1000"),
+    ("queued.max.messages.kbytes", "1024"),
+    ("max.partition.fetch.bytes", "262144"),
+    ("fetch.max.bytes", MESSAGE_BYTES_MAX),
+    ("fetch.queue.backoff.ms", "2"),
+    ("fetch.wait.max.ms", "250"),
+    // A replica that dies holds its partitions this long. The broker's minimum is six seconds.
+    ("session.timeout.ms", "10000"),
+    ("heartbeat.interval.ms", "1000"),
+];
+
+/// Makes clients.
+#[derive(Clone)]
+pub(super) struct Clients {
+    pub(super) settings: Arc<KafkaSettings>,
+    pub(super) reporter: Reporter,
+}
+
+/// Keeps what the clients report. Their errors say only that a call timed out; the reason comes this way.
+#[derive(Clone, Default)]
+pub(super) struct Reporter {
+    last_error: Arc<Mutex<Option<String>>>,
+    /// Set for the one client that is never idle, and so knows.
+    is_down: Option<Arc<AtomicBool>>,
+}
+
+impl ClientContext for Reporter {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, text: &str) {
+        tracing::debug!(level = level as i32, facility, text, "librdkafka");
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        match (error.rdkafka_error_code(), &self.is_down) {
+            (Some(RDKafkaErrorCode::AllBrokersDown), Some(is_down)) => is_down.store(true, Ordering::Relaxed),
+            (_, Some(_)) => *self.last_error.lock() = Some(reason.to_owned()),
+            (_, None) => tracing::debug!(reason, "librdkafka"),
+        }
+    }
+}
+
+impl ConsumerContext for Reporter {}
+
+pub(super) struct Producers {
+    pub(super) messages: FutureProducer<Reporter>,
+    /// For the logs, whose records must not wait behind large messages, and for metadata.
+    pub(super) control: FutureProducer<Reporter>,
+    /// No broker has been reachable since the last record of a log was confirmed.
+    pub(super) is_down: Arc<AtomicBool>,
+}
+
+/// Validates properties without showing their values.
+pub(crate) fn check_properties(properties: &BTreeMap<String, String>) -> Result<(), String> {
+    for (name, value) in properties {
+        match ClientConfig::new().set(name, value).create_native_config() {
+            Err(KafkaError::ClientConfig(_, reason, ..)) => return Err(format!("librdkafka refuses {name}: {reason}")),
+            Err(_) => return Err(format!("librdkafka refuses the value of {name}")),
+            Ok(_) => {}
+        }
+    }
+    Ok(())
+}
+
+impl Clients {
+    pub(super) fn new(settings: KafkaSettings) -> Clients {
+        Clients { settings: Arc::new(settings), reporter: Reporter::default() }
+    }
+
+    fn config(&self, defaults: &[(&str, &str)]) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        for (name, value) in DEFAULTS.iter().chain(defaults) {
+            config.set(*name, *value);
+        }
+        for (name, value) in &self.settings.properties {
+            config.set(name, value);
+        }
+        config.set("allow.auto.create.topics", "false");
+        config
+    }
+
+    pub(super) fn producers(&self) -> Result<Producers, String> {
+        let is_down = Arc::new(AtomicBool::new(false));
+        let mut config = self.config(&PRODUCER_DEFAULTS);
+        config.set("acks", "all").set("enable.idempotence", "true");
+        let watching = Reporter { is_down: Some(is_down.clone()), ..self.reporter.clone() };
+        let create = |reporter| config.create_with_context(reporter).map_err(|error| error.to_string());
+        Ok(Producers { messages: create(self.reporter.clone())?, control: create(watching)?, is_down })
+    }
+
+    pub(super) fn admin(&self) -> Result<OffLoop<AdminClient<Reporter>>, BackendError> {
+        self.config(&[])
+            .create_with_context(self.reporter.clone())
+            .map(OffLoop::new)
+            .map_err(|error| self.failed(&error))
+    }
+
+    /// A consumer of a group, which it does not join until it subscribes.
+    pub(super) fn consumer<C: ConsumerContext + 'static>(
+        &self,
+        group: &str,
+        context: C,
+    ) -> Result<OffLoop<StreamConsumer<C>>, BackendError> {
+        let mut config = self.config(&CONSUMER_DEFAULTS);
+        config.set("group.id", group).set("auto.offset.reset", "earliest").set("enable.partition.eof", "true");
+        config.set("enable.auto.commit", "false").set("enable.auto.offset.store", "false");
+        config.create_with_context(context).map(OffLoop::new).map_err(|error| self.failed(&error))
+    }
+
+    /// A consumer of the only partition of one of our topics, which commits nothing.
+    pub(super) fn reader(&self, topic: &str, from: Offset) -> Result<OffLoop<StreamConsumer<Reporter>>, BackendError> {
+        let consumer = self.consumer(&format!("{INTERNAL_PREFIX}reader"), self.reporter.clone())?;
+        let mut partitions = TopicPartitionList::new();
+        let assigned = partitions.add_partition_offset(topic, 0, from).and_then(|()| consumer.assign(&partitions));
+        assigned.map(|()| consumer).map_err(|error| self.failed(&error))
+    }
+
+    /// Runs a call of librdkafka that blocks. It has twice the deadline, since it may make several requests.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        call: impl FnOnce() -> KafkaResult<T> + Send + 'static,
+    ) -> Result<T, BackendError> {
+        match tokio::time::timeout(2 * BROKER_DEADLINE, tokio::task::spawn_blocking(call)).await {
+            Ok(Ok(outcome)) => outcome.map_err(|error| self.failed(&error)),
+            Ok(Err(_)) => Err(BackendError::Internal),
+            Err(_) => Err(KIND.unavailable(self.explained("it did not respond in time"))),
+        }
+    }
+
+    pub(super) fn note_success(&self) {
+        self.reporter.last_error.lock().take();
+    }
+
+    pub(super) fn explained(&self, error: impl std::fmt::Display) -> String {
+        match &*self.reporter.last_error.lock() {
+            Some(reason) => format!("{error}; {reason}"),
+            None => error.to_string(),
+        }
+    }
+
+    pub(super) fn failed(&self, error: &KafkaError) -> BackendError {
+        KIND.unavailable(self.explained(error))
+    }
+
+    /// Tells the errors after which a message is certainly not stored from the others.
+    pub(super) fn write_failed(&self, error: &KafkaError) -> BackendError {
+        use RDKafkaErrorCode::*;
+        match error.rdkafka_error_code() {
+            Some(MessageSizeTooLarge | MessageBatchTooLarge) => {
+                BackendError::TooLarge { backend: KIND, reason: "raise max.message.bytes of the topic".to_owned() }
+            }
+            Some(InvalidRecord) => {
+                let message = "Kafka refuses the message; a compacted topic needs an ordering key";
+                queue_engine::QueueError::Invalid(message.to_owned()).into()
+            }
+            Some(
+                AllBrokersDown
+                | QueueFull
+                | UnknownTopic
+                | UnknownTopicOrPartition
+                | UnknownPartition
+                | TopicAuthorizationFailed,
+            ) => self.failed(error),
+            _ => KIND.unconfirmed(self.explained(error)),
+        }
+    }
+}
+
+/// A client that is destroyed on a blocking thread, because that waits for its threads and for the broker.
+pub(super) struct OffLoop<T: Send + Sync + 'static>(Option<Arc<T>>);
+
+impl<T: Send + Sync + 'static> OffLoop<T> {
+    fn new(client: T) -> OffLoop<T> {
+        OffLoop(Some(Arc::new(client)))
+    }
+
+    /// Destroys it, and waits for that up to the deadline.
+    pub(super) async fn close(mut self) {
+        let client = self.0.take();
+        let closed = tokio::time::timeout(BROKER_DEADLINE, tokio::task::spawn_blocking(move || drop(client))).await;
+        basics::ignore_error(closed, "the broker ends its session");
+    }
+}
+
+impl<T: Send + Sync + 'static> Deref for OffLoop<T> {
+    type Target = Arc<T>;
+
+    fn deref(&self) -> &Arc<T> {
+        self.0.as_ref().expect("only closing and dropping take the client")
+    }
+}
+
+impl<T: Send + Sync + 'static> Drop for OffLoop<T> {
+    fn drop(&mut self) {
+        if let (Some(client), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+            drop(runtime.spawn_blocking(move || drop(client)));
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! Feeds a session as a member of its queue's group, and commits what the session settles.
+//!
+//! Always true: the session ends at the first revocation, and commits nothing after it. The broker would accept a commit for a
+//! partition that the member has just lost, and so set its new owner back.
+
+use super::clients::{KIND, Reporter};
+use super::offsets::{Positions, committed, to_commit};
+use super::records::received;
+use super::topics::{KafkaPartition, Purpose};
+use super::{Kafka, read_topics};
+use crate::progress::Fetched;
+use basics::ignore_error;
+use futures_util::FutureExt;
+use parking_lot::Mutex;
+use queue_backend::BackendError;
+use queue_broker::limits::BATCH_MESSAGES;
+use queue_broker::{Broker, Received, Session};
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance, StreamConsumer};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::message::BorrowedMessage;
+use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::{Instant, MissedTickBehavior};
+
+/// How often settlements are committed. A replica that dies has those of this time delivered again.
+const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
+/// A session that is full for this long pauses its partitions, so that it can poll for the events of its group. Pausing
+/// sooner would cost throughput, since it drops what was fetched ahead.
+const PAUSE_AFTER: Duration = Duration::from_secs(1);
+
+/// What the callbacks of a member share with its session.
+#[derive(Default)]
+struct Member {
+    reporter: Reporter,
+    positions: Arc<Mutex<Positions>>,
+    /// An assignment whose committed offsets have not been read yet.
+    assigned: Mutex<Option<Vec<KafkaPartition>>>,
+    is_revoked: AtomicBool,
+    /// Positions have changed since the last commit, or that one failed.
+    is_dirty: AtomicBool,
+    is_committing: AtomicBool,
+    changed: Notify,
+}
+
+impl ClientContext for Member {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, text: &str) {
+        self.reporter.log(level, facility, text);
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        self.reporter.error(error, reason);
+    }
+}
+
+impl ConsumerContext for Member {
+    fn pre_rebalance(&self, consumer: &BaseConsumer<Self>, rebalance: &Rebalance<'_>) {
+        if let Rebalance::Assign(list) = rebalance {
+            let partitions = list.elements().iter().map(|one| (one.topic().to_owned(), one.partition())).collect();
+            *self.assigned.lock() = Some(partitions);
+        } else if !self.is_revoked.swap(true, Ordering::Relaxed) && !consumer.assignment_lost() {
+            // The partitions are still ours during this callback, and the client waits for the commit before it rejoins.
+            ignore_error(self.commit(consumer), "the settled messages are delivered again");
+        }
+        self.changed.notify_one();
+    }
+
+    fn commit_callback(&self, result: KafkaResult<()>, _: &TopicPartitionList) {
+        self.is_dirty.fetch_or(result.is_err(), Ordering::Relaxed);
+        self.is_committing.store(false, Ordering::Relaxed);
+    }
+}
+
+impl Member {
+    fn commit(&self, consumer: &impl Consumer<Member>) -> KafkaResult<()> {
+        let offsets = to_commit(&self.positions.lock())?;
+        if offsets.count() > 0 {
+            consumer.commit(&offsets, CommitMode::Async)?;
+            self.is_committing.store(true, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+}
+
+struct Feed<'f> {
+    kafka: &'f Kafka,
+    session: &'f Session,
+    consumer: &'f Arc<StreamConsumer<Member>>,
+    /// The index of the partition and the offset of each message that the session holds.
+    places: HashMap<u64, (usize, i64)>,
+    last_tag: u64,
+    /// Partitions whose end has to be reached before an empty session means an empty queue.
+    unread_count: Option<usize>,
+    has_reached_end: bool,
+    full_since: Option<Instant>,
+    is_paused: bool,
+}
+
+pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendError> {
+    let queue = session.queue();
+    tokio::select! {
+        created = kafka.create_queue(queue) => created?,
+        () = session.closed() => return Ok(()),
+    }
+    let member = Member { reporter: kafka.clients.reporter.clone(), ..Member::default() };
+    {
+        let mut running = kafka.running.lock();
+        running.retain(|_, positions| positions.strong_count() > 0);
+        running.insert(queue.name.clone(), Arc::downgrade(&member.positions));
+    }
+    let consumer = kafka.clients.consumer(&queue.name, member)?;
+    let topics = read_topics(queue);
+    consumer
+        .subscribe(&Vec::from_iter(topics.iter().map(String::as_str)))
+        .map_err(|error| kafka.clients.failed(&error))?;
+    let mut feed = Feed {
+        kafka,
+        session,
+        consumer: &consumer,
+        places: HashMap::new(),
+        last_tag: 0,
+        unread_count: None,
+        has_reached_end: false,
+        full_since: None,
+        is_paused: false,
+    };
+    let outcome = tokio::select! {
+        Err(error) = feed.run() => Err(error),
+        () = session.closed() => Ok(()),
+    };
+    // Leaving the group revokes the partitions, which commits these.
+    feed.acknowledge();
+    session.close();
+    consumer.close().await;
+    kafka.running.lock().remove(&queue.name);
+    outcome
+}
+
+impl Feed<'_> {
+    async fn run(&mut self) -> Result<std::convert::Infallible, BackendError> {
+        let (consumer, session) = (self.consumer, self.session);
+        let member = consumer.context();
+        let mut ticks = tokio::time::interval(COMMIT_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            let room = self.room();
+            self.pause_or_resume(room).map_err(|error| self.kafka.clients.failed(&error))?;
+            tokio::select! {
+                biased;
+                () = member.changed.notified() => self.follow_group().await?,
+                () = session.acks_due() => self.acknowledge(),
+                _ = ticks.tick() => self.commit(),
+                first = consumer.recv(), if room > 0 || self.is_paused => {
+                    // Polling runs the callbacks.
+                    self.follow_group().await?;
+                    self.deliver(first, room)?;
+                }
+            }
+        }
+    }
+
+    /// How many more messages the session may take.
+    fn room(&self) -> usize {
+        let free = usize::from(self.session.prefetch()).saturating_sub(self.session.held_count());
+        if self.session.is_out_of_memory() { 0 } else { free }
+    }
+
+    fn pause_or_resume(&mut self, room: usize) -> KafkaResult<()> {
+        self.full_since = (room == 0).then(|| self.full_since.unwrap_or_else(Instant::now));
+        if !self.is_paused && self.full_since.is_some_and(|since| since.elapsed() > PAUSE_AFTER) {
+            self.consumer.pause(&self.consumer.assignment()?)?;
+            self.is_paused = true;
+        } else if self.is_paused && room > usize::from(self.session.prefetch()) / 10 {
+            self.consumer.resume(&self.consumer.assignment()?)?;
+            self.is_paused = false;
+        }
+        Ok(())
+    }
+
+    async fn follow_group(&mut self) -> Result<(), BackendError> {
+        let member = self.consumer.context();
+        if member.is_revoked.load(Ordering::Relaxed) {
+            return Err(KIND.unavailable("the group is rebalancing"));
+        }
+        let Some(partitions) = member.assigned.lock().take() else { return Ok(()) };
+        if partitions.is_empty() {
+            self.session.opened();
+        }
+        self.unread_count = Some(partitions.len());
+        *member.positions.lock() = committed(&self.kafka.clients, self.consumer, partitions).await?;
+        Ok(())
+    }
+
+    /// Hands a record, and those that are ready after it, to the session.
+    fn deliver(&mut self, first: KafkaResult<BorrowedMessage<'_>>, room: usize) -> Result<(), BackendError> {
+        let (consumer, mut batch, mut bytes, mut next) = (self.consumer, Vec::new(), 0, Some(first));
+        let mut step_count = 0;
+        while let Some(polled) = next.take().filter(|_| !consumer.context().is_revoked.load(Ordering::Relaxed)) {
+            match polled {
+                Ok(record) => {
+                    bytes += record.payload_len() as u64;
+                    batch.extend(self.take(&record)?);
+                }
+                Err(error) => self.note(&error)?,
+            }
+            step_count += 1;
+            let is_assigned = self.unread_count.is_some();
+            if is_assigned && step_count < room.min(BATCH_MESSAGES.into()) && bytes < basics::MIB {
+                next = consumer.recv().now_or_never();
+            }
+        }
+        let is_open = !batch.is_empty() || self.unread_count == Some(0);
+        self.session.deliver(batch);
+        if is_open {
+            self.session.opened();
+        }
+        Ok(())
+    }
+
+    fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<Option<Received>, BackendError> {
+        let member = self.consumer.context();
+        let mut positions = member.positions.lock();
+        let place = (record.topic(), record.partition());
+        let found = positions.binary_search_by(|((topic, partition), _)| (topic.as_str(), *partition).cmp(&place));
+        let index = found.map_err(|_| KIND.unavailable("the group is rebalancing"))?;
+        match positions[index].1.fetched(record.offset()) {
+            Fetched::Deliver => {
+                self.last_tag += 1;
+                self.places.insert(self.last_tag, (index, record.offset()));
+                Ok(Some(received(self.last_tag, record, Purpose::Messages)))
+            }
+            Fetched::Skip => Ok(None),
+            Fetched::Rewound => Err(KIND.unavailable("a partition went back to an earlier offset")),
+        }
+    }
+
+    /// The client retries after other errors by itself.
+    fn note(&mut self, error: &KafkaError) -> Result<(), BackendError> {
+        use RDKafkaErrorCode::*;
+        match error {
+            KafkaError::PartitionEOF(_) => {
+                self.has_reached_end = true;
+                self.unread_count = self.unread_count.map(|count| count.saturating_sub(1));
+            }
+            KafkaError::MessageConsumptionFatal(_)
+            | KafkaError::MessageConsumption(
+                TopicAuthorizationFailed
+                | GroupAuthorizationFailed
+                | UnknownTopicOrPartition
+                | InconsistentGroupProtocol
+                | InvalidSessionTimeout,
+            ) => return Err(self.kafka.clients.failed(error)),
+            other => {
+                let (queue, error) = (self.session.queue().name.as_str(), other.to_string());
+                tracing::warn!(queue, error = error.as_str(), "a consumer of Kafka met an error, and keeps trying");
+            }
+        }
+        Ok(())
+    }
+
+    fn acknowledge(&mut self) {
+        let (member, tags) = (self.consumer.context(), self.session.take_acks());
+        let mut positions = member.positions.lock();
+        for (index, offset) in tags.iter().filter_map(|tag| self.places.remove(tag)) {
+            positions[index].1.settle(offset);
+        }
+        member.is_dirty.fetch_or(!tags.is_empty(), Ordering::Relaxed);
+    }
+
+    fn commit(&mut self) {
+        let member = self.consumer.context();
+        if std::mem::take(&mut self.has_reached_end) {
+            let read = self.consumer.position().unwrap_or_default();
+            for ((topic, partition), progress) in member.positions.lock().iter_mut() {
+                if let Some(Offset::Offset(next)) = read.find_partition(topic, *partition).map(|one| one.offset()) {
+                    member.is_dirty.fetch_or(progress.pass(next), Ordering::Relaxed);
+                }
+            }
+        }
+        let is_free = !member.is_committing.load(Ordering::Relaxed) && !member.is_revoked.load(Ordering::Relaxed);
+        if is_free && member.is_dirty.swap(false, Ordering::Relaxed) && member.commit(self.consumer.as_ref()).is_err() {
+            member.is_dirty.store(true, Ordering::Relaxed);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! The committed offsets of a group: reading them, counting what lies beyond them, and moving them.
+
+use super::clients::{Clients, KIND};
+use super::topics::{KafkaPartition, POLL_INTERVAL};
+use super::{Kafka, read_topics};
+use crate::progress::Progress;
+use queue_backend::{BackendError, Capability};
+use queue_broker::Queue;
+use queue_broker::limits::BROKER_DEADLINE;
+use queue_engine::TopicPosition;
+use rdkafka::consumer::{CommitMode, Consumer, ConsumerContext, StreamConsumer};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::{Offset, TopicPartitionList};
+use std::sync::{Arc, Weak};
+use std::time::Instant;
+
+/// The progress in each partition, sorted.
+pub(super) type Positions = Vec<(KafkaPartition, Progress)>;
+
+fn list_of<'p>(partitions: impl Iterator<Item = (&'p KafkaPartition, Offset)>) -> KafkaResult<TopicPartitionList> {
+    let mut list = TopicPartitionList::new();
+    for ((topic, partition), offset) in partitions {
+        list.add_partition_offset(topic, *partition, offset)?;
+    }
+    Ok(list)
+}
+
+/// Repeats a blocking call to a group's coordinator, which may be starting, moving, or waiting for a member to leave.
+fn patiently<T>(call: impl Fn() -> KafkaResult<T>) -> KafkaResult<T> {
+    let end = Instant::now() + BROKER_DEADLINE;
+    loop {
+        match call() {
+            Err(error)
+                if Instant::now() < end
+                    && error.rdkafka_error_code() != Some(RDKafkaErrorCode::GroupAuthorizationFailed) =>
+            {
+                std::thread::sleep(4 * POLL_INTERVAL);
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Reads what a group has committed for some partitions.
+pub(super) async fn committed<C: ConsumerContext + 'static>(
+    clients: &Clients,
+    consumer: &Arc<StreamConsumer<C>>,
+    partitions: Vec<KafkaPartition>,
+) -> Result<Positions, BackendError> {
+    if partitions.is_empty() {
+        return Ok(Positions::new());
+    }
+    let consumer = consumer.clone();
+    let read = move || {
+        let wanted = list_of(partitions.iter().map(|partition| (partition, Offset::Invalid)))?;
+        let found = consumer.committed_offsets(wanted, BROKER_DEADLINE / 2)?;
+        let mut positions = Positions::new();
+        for element in found.elements() {
+            element.error()?;
+            let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+            // The library panics at metadata that is not UTF-8, which another client may have written.
+            let metadata = basics::contain_panic(|| element.metadata()).unwrap_or_default();
+            positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
+        }
+        positions.sort_by(|one, other| one.0.cmp(&other.0));
+        Ok(positions)
+    };
+    clients.blocking(move || patiently(&read)).await
+}
+
+/// The offsets to commit; empty if nothing has been fetched.
+pub(super) fn to_commit(positions: &Positions) -> KafkaResult<TopicPartitionList> {
+    let mut list = TopicPartitionList::new();
+    for ((topic, partition), progress) in positions {
+        let Some((offset, metadata)) = progress.commit() else { continue };
+        let mut element = list.add_partition(topic, *partition);
+        element.set_offset(Offset::Offset(offset))?;
+        element.set_metadata(metadata);
+    }
+    Ok(list)
+}
+
+/// Counts the messages of a queue that no session has fetched.
+pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, BackendError> {
+    let watermarks = kafka.topics.watermarks(read_topics(queue)).await?;
+    let count = |positions: &Positions| {
+        positions.iter().filter_map(|(partition, progress)| Some(progress.waiting(*watermarks.get(partition)?))).sum()
+    };
+    let running = kafka.running.lock().get(&queue.name).and_then(Weak::upgrade);
+    // A session that shares its group with native consumers knows only some partitions.
+    if let Some(positions) =
+        running.as_ref().map(|positions| positions.lock()).filter(|all| all.len() == watermarks.len())
+    {
+        return Ok(count(&positions));
+    }
+    let consumer = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
+    Ok(count(&committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?))
+}
+
+/// Commits a new position for a group without members. Retries that are due are dropped.
+pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Result<(), BackendError> {
+    if matches!(to, TopicPosition::Sequence(_)) {
+        return Err(KIND.unsupported(Capability::SequencePositions));
+    }
+    let (watermarks, topic) = (kafka.topics.watermarks(read_topics(queue)).await?, queue.topic.clone());
+    let owned = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
+    let consumer = Arc::clone(&owned);
+    let seek = move || {
+        let is_published = |partition: &KafkaPartition| Some(&partition.0) == topic.as_ref();
+        let mut at_time = TopicPartitionList::new();
+        if let TopicPosition::Time(at) = to {
+            let millis = Offset::Offset((at.0 / 1_000_000).max(0));
+            let times = list_of(watermarks.keys().filter(|one| is_published(one)).map(|one| (one, millis)))?;
+            at_time = consumer.offsets_for_times(times, BROKER_DEADLINE / 2)?;
+            at_time.elements().iter().try_for_each(|element| element.error())?;
+        }
+        let offsets = list_of(watermarks.iter().map(|(partition, (low, high))| {
+            match at_time.find_partition(&partition.0, partition.1).map(|element| element.offset()) {
+                Some(found @ Offset::Offset(_)) => (partition, found),
+                _ if to == TopicPosition::Earliest && is_published(partition) => (partition, Offset::Offset(*low)),
+                _ => (partition, Offset::Offset(*high)),
+            }
+        }))?;
+        match patiently(|| consumer.commit(&offsets, CommitMode::Sync)) {
+            Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::UnknownMemberId)) => Ok(false),
+            committed => committed.map(|()| true),
+        }
+    };
+    match kafka.clients.blocking(seek).await? {
+        true => Ok(()),
+        false => Err(KIND.unavailable("the subscription's group has other members; stop them to seek")),
+    }
+}

@@ -1,0 +1,139 @@
+//! Converts between messages and Kafka's records, and publishes them.
+//!
+//! The ordering key is the record's key. Content type and CloudEvents follow the Kafka binding of CloudEvents: the headers
+//! `content-type` and `ce_…`.
+
+use super::clients::Producers;
+use super::topics::Purpose;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use basics::Timestamp;
+use bytes::Bytes;
+use queue_broker::limits::BATCH_MESSAGES;
+use queue_broker::{Envelope, Outgoing, Received};
+use queue_engine::{HeaderValue, NewMessage};
+use rdkafka::Message;
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::message::{BorrowedMessage, Header, Headers, OwnedHeaders};
+use rdkafka::producer::{DeliveryFuture, FutureRecord};
+use service::clock::random_u64;
+use std::borrow::Cow;
+use std::sync::atomic::Ordering;
+
+const ID: &str = "outrigger-id";
+const CONTENT_TYPE: &str = "content-type";
+/// What Spring calls it.
+const SPRING_CONTENT_TYPE: &str = "contentType";
+/// The ordering key of a dead letter, whose record has a key of its own.
+const ORDERING_KEY: &str = "outrigger-ordering-key";
+const EVENT_PREFIX: &str = "ce-";
+const KAFKA_EVENT_PREFIX: &str = "ce_";
+
+/// Publishes in order, and waits until all replicas that are in sync have each message.
+pub(super) async fn publish(
+    producers: &Producers,
+    topic: &str,
+    purpose: Purpose,
+    messages: &[Outgoing<'_>],
+) -> Vec<KafkaResult<()>> {
+    let mut failure =
+        producers.is_down.load(Ordering::Relaxed).then_some(KafkaError::Global(RDKafkaErrorCode::AllBrokersDown));
+    let mut sent = Vec::with_capacity(messages.len());
+    for (index, outgoing) in messages.iter().enumerate() {
+        let sending = failure.clone().map_or_else(|| send(producers, topic, purpose, outgoing), Err);
+        // Later messages must not overtake one that its publisher has to send again.
+        if let Err(error @ KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)) = &sending {
+            failure = Some(error.clone());
+        }
+        sent.push(sending);
+        if (index + 1) % usize::from(BATCH_MESSAGES) == 0 {
+            tokio::task::yield_now().await;
+        }
+    }
+    // The last is awaited first, so that the task is woken about once.
+    let mut outcomes = Vec::with_capacity(sent.len());
+    for sending in sent.into_iter().rev() {
+        outcomes.push(confirmed(sending).await);
+    }
+    outcomes.reverse();
+    outcomes
+}
+
+pub(super) async fn confirmed(sending: KafkaResult<DeliveryFuture>) -> KafkaResult<()> {
+    sending?.await.map_err(|_| KafkaError::Canceled)?.map(drop).map_err(|(error, _)| error)
+}
+
+pub(super) fn lacks_topic(outcome: &KafkaResult<()>) -> bool {
+    use RDKafkaErrorCode::{UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
+    let code = outcome.as_ref().err().and_then(KafkaError::rdkafka_error_code);
+    matches!(code, Some(UnknownTopic | UnknownTopicOrPartition | UnknownPartition))
+}
+
+fn send(producers: &Producers, topic: &str, purpose: Purpose, outgoing: &Outgoing<'_>) -> KafkaResult<DeliveryFuture> {
+    let Outgoing { message, envelope } = outgoing;
+    let with = |headers: OwnedHeaders, key: &str, value: &[u8]| headers.insert(Header { key, value: Some(value) });
+    let mut headers = OwnedHeaders::new_with_capacity(4 + message.headers.len());
+    let is_event = message.headers.iter().any(|(name, _)| name == "ce-type");
+    headers = with(headers, if is_event { "ce_id" } else { ID }, message.id.as_bytes());
+    if !message.content_type.is_empty() {
+        headers = with(headers, CONTENT_TYPE, message.content_type.as_bytes());
+    }
+    headers = envelope.headers().fold(headers, |headers, (name, text)| with(headers, name, text.as_bytes()));
+    let is_own = |name: &str| {
+        Envelope::is_own_header(name)
+            || [ID, ORDERING_KEY, CONTENT_TYPE].contains(&name)
+            || (is_event && name == "ce-id")
+    };
+    for (name, value) in message.headers.iter().filter(|(name, _)| !is_own(name)) {
+        let name = name
+            .strip_prefix(EVENT_PREFIX)
+            .map_or(Cow::from(name), |rest| format!("{KAFKA_EVENT_PREFIX}{rest}").into());
+        headers = with(headers, &name, value.bytes());
+    }
+    let mut key = message.ordering_key.as_deref().filter(|key| !key.is_empty()).map(Cow::from);
+    if purpose == Purpose::Kept {
+        headers = key.iter().fold(headers, |headers, key| with(headers, ORDERING_KEY, key.as_bytes()));
+        key = Some(format!("{:x}-{:x}", envelope.sequence, random_u64()).into());
+    }
+    let record = FutureRecord {
+        key: key.as_deref(),
+        ..FutureRecord::<str, [u8]>::to(topic).payload(&message.payload).headers(headers)
+    };
+    producers.messages.send_result(record).map_err(|(error, _)| error)
+}
+
+/// Converts a record. One of a native client without an id gets its place as the id, which stays the same in a redelivery.
+pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose) -> Received {
+    let mut headers = Vec::new();
+    if let Some(all) = record.headers() {
+        // The library panics at a name that is not UTF-8, which then costs only that header.
+        for header in (0..all.count()).filter_map(|index| basics::contain_panic(|| all.try_get(index)).flatten()) {
+            let name = header
+                .key
+                .strip_prefix(KAFKA_EVENT_PREFIX)
+                .map_or_else(|| header.key.to_owned(), |rest| format!("{EVENT_PREFIX}{rest}"));
+            let value = String::from_utf8(header.value.unwrap_or_default().to_vec());
+            headers.push((name, value.map_or_else(|error| HeaderValue::Bytes(error.into_bytes()), HeaderValue::Text)));
+        }
+    }
+    let mut take = |wanted: &str| {
+        let index = headers.iter().position(|(name, value)| name == wanted && value.text().is_some())?;
+        headers.remove(index).1.text().map(str::to_owned)
+    };
+    let id = take(ID).or_else(|| take("ce-id")).filter(|id| !id.is_empty());
+    let content_type = take(CONTENT_TYPE).or_else(|| Some(take(SPRING_CONTENT_TYPE)?.trim_matches('"').to_owned()));
+    let key_text = |key: &[u8]| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned);
+    let of_record = record.key().filter(|_| purpose != Purpose::Kept).map(key_text);
+    let ordering_key = take(ORDERING_KEY).or(of_record);
+    let message = NewMessage {
+        id: id.unwrap_or_else(|| format!("{}-{}-{}", record.topic(), record.partition(), record.offset())),
+        is_id_idempotent: false,
+        ordering_key,
+        content_type: content_type.unwrap_or_default(),
+        headers,
+        payload: Bytes::copy_from_slice(record.payload().unwrap_or_default()),
+        not_before: None,
+        expires_at: None,
+    };
+    Received { tag, message, published_at: record.timestamp().to_millis().map(Timestamp::from_millis) }
+}

@@ -1,0 +1,16 @@
+//! Kafka as the queue-bridge's backend, by rdkafka: a topic is a topic, and a subscription is an ordinary consumer group.
+//!
+//! The client is behind the feature `client`, because it compiles librdkafka. Without it the crate only reads settings.
+//!
+//! Always true: a group's committed offset never passes a message that is not settled.
+//!
+//! Start at [`KafkaSettings::connect`].
+
+#[cfg(feature = "client")]
+mod client;
+#[cfg(any(feature = "client", test))]
+#[cfg_attr(not(feature = "client"), expect(dead_code, reason = "its tests need no client"))]
+mod progress;
+mod settings;
+
+pub use settings::KafkaSettings;

@@ -1,0 +1,113 @@
+//! How far a subscription has come in one Kafka partition.
+//!
+//! Messages are settled in any order, but Kafka stores one offset. So the commit is the lowest open offset, and its metadata
+//! lists what is settled above it. Ranges that do not fit there are left out, which costs only redeliveries after a failover.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::fmt::Write;
+use std::ops::Range;
+
+/// Begins the metadata. The committed offset follows, and then pairs of lengths in hexadecimal: open, settled.
+const PREFIX: &str = "outrigger1 ";
+/// Below the broker's `offset.metadata.max.bytes` of 4,096, with room for one more pair.
+const METADATA_BYTES_MAX: usize = 4_000;
+
+#[derive(Debug, Default)]
+pub(crate) struct Progress {
+    /// The first offset that has not been fetched; `None` before the first message of a group without a commit.
+    next: Option<i64>,
+    /// Fetched, and not settled.
+    open: BTreeSet<i64>,
+    /// From `next` on: what an earlier session has settled.
+    settled_ahead: VecDeque<Range<i64>>,
+}
+
+/// What to do with a fetched message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fetched {
+    Deliver,
+    /// It is settled already.
+    Skip,
+    /// The partition was truncated or created again, so the open messages are no longer what their offsets say.
+    Rewound,
+}
+
+impl Progress {
+    /// Resumes from a commit. Metadata that another client wrote is ignored.
+    pub(crate) fn resume(offset: Option<i64>, metadata: &str) -> Progress {
+        let ranges = |mut end: i64| {
+            let mut words = metadata.strip_prefix(PREFIX)?.split(' ');
+            words.next().filter(|word| word.parse() == Ok(end))?;
+            let range = |pair: &str| {
+                let (open, settled) = pair.split_once('.')?;
+                let start = end.checked_add_unsigned(u64::from_str_radix(open, 16).ok()?)?;
+                end = start.checked_add_unsigned(u64::from_str_radix(settled, 16).ok()?)?;
+                Some(start..end)
+            };
+            words.map(range).collect()
+        };
+        Progress { next: offset, open: BTreeSet::new(), settled_ahead: offset.and_then(ranges).unwrap_or_default() }
+    }
+
+    pub(crate) fn fetched(&mut self, offset: i64) -> Fetched {
+        if self.next.is_some_and(|next| offset < next) {
+            if !self.open.is_empty() {
+                return Fetched::Rewound;
+            }
+            // The committed offset is beyond the partition's end, and the client has started over.
+            *self = Progress::default();
+        }
+        let is_settled =
+            self.settled_ahead.iter().take_while(|range| range.start <= offset).any(|range| offset < range.end);
+        self.pass(offset + 1);
+        if is_settled {
+            return Fetched::Skip;
+        }
+        self.open.insert(offset);
+        Fetched::Deliver
+    }
+
+    /// Notes that nothing is left to fetch below `next`, and tells whether that is news. Markers of transactions have offsets,
+    /// and are no messages.
+    pub(crate) fn pass(&mut self, next: i64) -> bool {
+        let is_news = self.next < Some(next);
+        self.next = self.next.max(Some(next));
+        while self.settled_ahead.pop_front_if(|range| range.end <= next).is_some() {}
+        if let Some(first) = self.settled_ahead.front_mut() {
+            first.start = first.start.max(next);
+        }
+        is_news
+    }
+
+    pub(crate) fn settle(&mut self, offset: i64) {
+        self.open.remove(&offset);
+    }
+
+    /// The offset to commit, and its metadata.
+    pub(crate) fn commit(&self) -> Option<(i64, String)> {
+        let next = self.next?;
+        let lowest = self.open.first().copied().unwrap_or(next);
+        let ends = self.open.iter().skip(1).copied().chain([next]);
+        let between = self.open.iter().zip(ends).map(|(open, end)| open + 1..end);
+        let (mut text, mut end) = (format!("{PREFIX}{lowest}"), lowest);
+        for range in between.chain(self.settled_ahead.iter().cloned()).filter(|range| !range.is_empty()) {
+            if text.len() > METADATA_BYTES_MAX {
+                break;
+            }
+            write!(text, " {:x}.{:x}", range.start - end, range.end - range.start).ok()?;
+            end = range.end;
+        }
+        Some((lowest, text))
+    }
+
+    /// Messages that have not been fetched, in a partition with these watermarks.
+    pub(crate) fn waiting(&self, (low, high): (i64, i64)) -> u64 {
+        let from = self.next.unwrap_or(low).max(low);
+        let settled: i64 =
+            self.settled_ahead.iter().map(|range| (range.end.min(high) - range.start.max(from)).max(0)).sum();
+        u64::try_from(high - from - settled).unwrap_or(0)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,120 @@
+//! How to reach a cluster: its URL, and properties of librdkafka.
+
+use percent_encoding::percent_decode_str;
+use queue_broker::Broker;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+const DEFAULT_PORT: u16 = 9092;
+/// Properties on which the guarantees rest, so they cannot be set.
+const FIXED_PROPERTIES: [&str; 12] = [
+    "acks",
+    "allow.auto.create.topics",
+    "auto.offset.reset",
+    "bootstrap.servers",
+    "enable.auto.commit",
+    "enable.auto.offset.store",
+    "enable.idempotence",
+    "enable.partition.eof",
+    "group.id",
+    "partition.assignment.strategy",
+    "request.required.acks",
+    "transactional.id",
+];
+#[cfg(not(feature = "client"))]
+const NO_CLIENT: &str = "this build has no Kafka client; use a release or the image, or build with `cargo build --release --features kafka`";
+
+/// The checked settings for a cluster.
+#[derive(Clone)]
+pub struct KafkaSettings {
+    brokers: Vec<(String, u16)>,
+    #[cfg_attr(not(any(feature = "client", test)), expect(dead_code, reason = "only the client reads them"))]
+    pub(crate) properties: BTreeMap<String, String>,
+    /// Of the topics that the queue-bridge creates for publishers; `None` for the broker's `num.partitions`.
+    pub partitions: Option<u16>,
+    /// Of all topics that it creates; `None` for three, or as many as the cluster has brokers.
+    pub replication_factor: Option<u16>,
+}
+
+impl KafkaSettings {
+    /// Reads `kafka://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]…]`. A `ca_file` implies TLS, and a user implies SASL with
+    /// SCRAM-SHA-512, unless `properties` say otherwise.
+    ///
+    /// # Errors
+    /// What is wrong with the URL or a property, without a password.
+    pub fn parse(
+        url: &str,
+        ca_file: Option<&Path>,
+        properties: &BTreeMap<String, String>,
+    ) -> Result<KafkaSettings, String> {
+        let authority =
+            url.strip_prefix("kafka://").ok_or("the URL does not begin with kafka://")?.trim_end_matches('/');
+        let (user, hosts) = authority.rsplit_once('@').map_or((None, authority), |(user, hosts)| (Some(user), hosts));
+        let brokers = hosts.split(',').map(broker).collect::<Option<Vec<_>>>();
+        let brokers = brokers.ok_or("the URL must list brokers as HOST:PORT, without a path or a query")?;
+        if let Some(name) = FIXED_PROPERTIES.into_iter().find(|name| properties.contains_key(*name)) {
+            return Err(format!("the property {name} is set by the queue-bridge"));
+        }
+        let protocol = match (user.is_some(), ca_file.is_some()) {
+            (false, false) => "plaintext",
+            (false, true) => "ssl",
+            (true, false) => "sasl_plaintext",
+            (true, true) => "sasl_ssl",
+        };
+        let servers = Vec::from_iter(brokers.iter().map(|(host, port)| format!("{host}:{port}"))).join(",");
+        let mut all = vec![("bootstrap.servers", servers), ("security.protocol", protocol.to_owned())];
+        all.extend(ca_file.map(|path| ("ssl.ca.location", path.display().to_string())));
+        if let Some(user) = user {
+            let (name, password) = user.split_once(':').ok_or("the URL has a user without a password")?;
+            let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+            all.extend([("sasl.username", decoded(name)), ("sasl.password", decoded(password))]);
+            // librdkafka has two names for this property.
+            if !properties.contains_key("sasl.mechanisms") {
+                all.push(("sasl.mechanism", "SCRAM-SHA-512".to_owned()));
+            }
+        }
+        let properties =
+            all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(properties.clone()).collect();
+        Ok(KafkaSettings { brokers, properties, partitions: None, replication_factor: None })
+    }
+
+    /// The host and port of each broker of the URL.
+    pub fn addresses(&self) -> Vec<(String, u16)> {
+        self.brokers.iter().map(|(host, port)| (host.trim_matches(['[', ']']).to_owned(), *port)).collect()
+    }
+
+    /// Creates the clients, which connect in the background.
+    ///
+    /// # Errors
+    /// When the properties do not go together, or a file that they name cannot be read.
+    pub fn connect(self) -> Result<Arc<dyn Broker>, String> {
+        #[cfg(feature = "client")]
+        return Ok(Arc::new(crate::client::Kafka::new(self)?));
+        #[cfg(not(feature = "client"))]
+        Err(NO_CLIENT.to_owned())
+    }
+
+    /// Validates the properties, and that this build has the client.
+    ///
+    /// # Errors
+    /// Naming the first property that librdkafka does not know or accept.
+    pub fn check(&self) -> Result<(), String> {
+        #[cfg(feature = "client")]
+        return crate::client::check_properties(&self.properties);
+        #[cfg(not(feature = "client"))]
+        Err(NO_CLIENT.to_owned())
+    }
+}
+
+fn broker(address: &str) -> Option<(String, u16)> {
+    let (host, port) = match address.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')) {
+        Some((host, port)) => (host, port.parse().ok()?),
+        None => (address, DEFAULT_PORT),
+    };
+    let is_allowed = |sign: char| sign.is_ascii_alphanumeric() || "-._[]:".contains(sign);
+    (!host.is_empty() && host.chars().all(is_allowed)).then(|| (host.to_owned(), port))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,256 @@
+//! Feeds a session from its queue, over a connection of its own.
+//!
+//! A quorum queue hands returned messages out first, in the order in which they were returned. A consumer that took only some
+//! of them and returned those again would put them behind the others. So the prefetch is the same for every consumer, and a
+//! consumer ends by closing its connection, never by a cancel.
+//!
+//! The broker sends up to the prefetch whatever their size. When they do not fit into memory, the rest are dropped here
+//! unacknowledged, and fetched again once the session has settled the first ones.
+
+use super::link::guarded;
+use super::{RabbitMq, layout};
+use crate::connection::{close, lost, queued, within};
+use crate::error::RabbitError;
+use crate::properties::{SEQUENCE_HEADER, message_of, sequence_of};
+use crate::topology::message_count;
+use crate::unreadable::{self, Search};
+use basics::{Clock, Timestamp};
+use futures_util::{FutureExt, StreamExt};
+use lapin::message::Delivery;
+use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
+use lapin::types::FieldTable;
+use lapin::{Channel, Connection, Consumer};
+use queue_backend::BackendError;
+use queue_broker::limits::BATCH_MESSAGES;
+use queue_broker::{Destination, Envelope, Outgoing, Received, Session};
+use queue_engine::{DeadReason, HeaderValue};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How often the queue of unrouted messages is counted until it is empty.
+const BACKLOG_INTERVAL: Duration = Duration::from_millis(100);
+/// Headers that a quorum queue adds to a redelivery.
+const REDELIVERY_HEADERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
+
+/// The state of one connection.
+struct Feed<'s> {
+    session: &'s Session,
+    prefetch: u16,
+    /// Added to delivery tags, so that those of a session's later connections are new.
+    tag_base: u64,
+    highest_tag: u64,
+    /// All tags up to the highest that are not acknowledged, whether or not they have been read.
+    unacknowledged: BTreeSet<u64>,
+    /// The first is that of the backlog, if the subscription takes it. They must outlive the connection: dropping one cancels it.
+    consumers: Vec<Consumer>,
+    /// Whether deliveries are being dropped, and whether one of those had an ordering key.
+    dropped: Option<bool>,
+    /// The largest payload and the number of messages since the prefetch was last judged.
+    largest: usize,
+    judged_count: u32,
+}
+
+pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), BackendError> {
+    let (mut prefetch, mut tag_base) = (session.prefetch(), 0);
+    loop {
+        let name = format!("consumer of {}", session.queue().name);
+        let connection = tokio::select! {
+            connected = broker.endpoints.connect(&name) => connected?,
+            () = session.closed() => return Ok(()),
+        };
+        let events = connection.events_listener();
+        let (unacknowledged, consumers) = Default::default();
+        let mut feed = Feed {
+            session,
+            prefetch,
+            tag_base,
+            highest_tag: 0,
+            unacknowledged,
+            consumers,
+            dropped: None,
+            largest: 0,
+            judged_count: 0,
+        };
+        let outcome = feed.run(&connection).await;
+        close(&connection).await;
+        match outcome {
+            Ok(Some(next)) => (prefetch, tag_base) = (next, tag_base + feed.highest_tag),
+            Ok(None) => return Ok(()),
+            Err(error) => {
+                let is_unreadable = unreadable::is_reported(events).await;
+                if is_unreadable {
+                    tokio::select! {
+                        outcome = set_aside_unreadable(broker, session, prefetch) => outcome?,
+                        () = session.closed() => {}
+                    }
+                }
+                return Err(error.into());
+            }
+        }
+    }
+}
+
+impl Feed<'_> {
+    /// Runs until the session closes, or until it needs a new connection with the returned prefetch.
+    async fn run(&mut self, connection: &Connection) -> Result<Option<u16>, RabbitError> {
+        let (session, queue) = (self.session, self.session.queue());
+        let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
+        let open = async {
+            layout::ensure_subscription(connection, queue).await?;
+            let channel = within("open a channel", connection.create_channel()).await?;
+            within("set the prefetch count", channel.basic_qos(self.prefetch, BasicQosOptions::default())).await?;
+            self.consume(&channel, backlog.as_deref().unwrap_or(&queue.name)).await?;
+            Ok(channel)
+        };
+        let channel = tokio::select! {
+            opened = guarded(connection, open) => opened?,
+            () = session.closed() => return Ok(None),
+        };
+        // The backlog is older than all in the subscription's own queue, which therefore waits until it has been fetched.
+        let mut backlog = backlog;
+        let mut backlog_check = tokio::time::interval(BACKLOG_INTERVAL);
+        backlog_check.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        if backlog.is_none() {
+            session.opened();
+        }
+        let mut lost = std::pin::pin!(lost(connection));
+        loop {
+            tokio::select! {
+                biased;
+                () = session.closed() => return self.acknowledge(connection, &channel).await.map(|()| None),
+                () = session.acks_due() => self.acknowledge(connection, &channel).await?,
+                batch = next_batch(&mut self.consumers) => self.deliver(batch?),
+                _ = backlog_check.tick(), if backlog.is_some() => {
+                    let left = guarded(connection, message_count(connection, backlog.as_deref().unwrap_or_default())).await?;
+                    if left.unwrap_or(0) == 0 {
+                        guarded(connection, self.consume(&channel, &queue.name)).await?;
+                        backlog = None;
+                    }
+                    session.opened();
+                }
+                error = &mut lost => return Err(error),
+            }
+            if let Some(next) = self.next_prefetch() {
+                return self.acknowledge(connection, &channel).await.map(|()| Some(next));
+            }
+        }
+    }
+
+    async fn consume(&mut self, channel: &Channel, queue: &str) -> Result<(), RabbitError> {
+        let consume =
+            channel.basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), FieldTable::default());
+        self.consumers.push(within("start the consumer", consume).await?);
+        Ok(())
+    }
+
+    fn deliver(&mut self, batch: Vec<Delivery>) {
+        let is_out_of_memory = self.dropped.is_some() || self.session.is_out_of_memory();
+        let mut kept = Vec::with_capacity(batch.len());
+        for delivery in batch {
+            self.unacknowledged.extend(self.highest_tag + 1..=delivery.delivery_tag);
+            self.highest_tag = self.highest_tag.max(delivery.delivery_tag);
+            (self.largest, self.judged_count) =
+                (self.largest.max(delivery.data.len()), self.judged_count.saturating_add(1));
+            let received = received(self.tag_base, delivery);
+            if is_out_of_memory {
+                self.dropped = Some(self.dropped == Some(true) || received.message.ordering_key.is_some());
+            } else {
+                kept.push(received);
+            }
+        }
+        self.session.deliver(kept);
+    }
+
+    /// The prefetch of a new connection, when one is due. That has to wait until the session is empty.
+    fn next_prefetch(&mut self) -> Option<u16> {
+        let (full, is_judged) = (self.session.prefetch(), self.judged_count >= 10 * u32::from(self.prefetch));
+        if (self.dropped.is_none() && (self.prefetch == full || !is_judged)) || self.session.held_count() > 0 {
+            return None;
+        }
+        let fitting = self.session.bytes_max() / 2 / (self.largest as u64).max(1);
+        let fitting = u16::try_from(fitting).unwrap_or(full).clamp(1, full);
+        (self.largest, self.judged_count) = (0, 0);
+        match self.dropped {
+            // A smaller prefetch could change their order.
+            Some(true) => {
+                let queue = self.session.queue().name.as_str();
+                tracing::warn!(
+                    queue,
+                    fitting,
+                    "large messages are fetched more than once; lower queue.backend.prefetch"
+                );
+                Some(self.prefetch)
+            }
+            Some(false) => Some(fitting),
+            None => (fitting / 2 >= self.prefetch).then_some(fitting),
+        }
+    }
+
+    async fn acknowledge(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
+        let tags = self.session.take_acks().into_iter().filter_map(|tag| tag.checked_sub(self.tag_base));
+        let mut tags: Vec<u64> = tags.filter(|tag| self.unacknowledged.remove(tag)).collect();
+        tags.sort_unstable();
+        // One frame acknowledges all below the oldest open message.
+        let below = tags.partition_point(|tag| self.unacknowledged.first().is_none_or(|open| tag < open));
+        let ack = |(index, tag): (usize, &u64)| channel.basic_ack(*tag, BasicAckOptions { multiple: index < below });
+        let acks: Vec<_> = tags.iter().enumerate().skip(below.saturating_sub(1)).map(ack).collect();
+        let sent = async {
+            for ack in queued(acks.into_iter()).await {
+                ack.await?;
+            }
+            Ok(())
+        };
+        guarded(connection, sent).await
+    }
+}
+
+/// The next message with any others that are ready. Cancel safe.
+async fn next_batch(consumers: &mut [Consumer]) -> Result<Vec<Delivery>, RabbitError> {
+    let (first, index, _) = futures_util::future::select_all(consumers.iter_mut().map(StreamExt::next)).await;
+    let mut batch = vec![first.ok_or(RabbitError::Cancelled)??];
+    let mut bytes = batch[0].data.len() as u64;
+    while batch.len() < usize::from(BATCH_MESSAGES)
+        && bytes < basics::MIB
+        && let Some(next) = consumers[index].next().now_or_never()
+    {
+        let delivery = next.ok_or(RabbitError::Cancelled)??;
+        bytes += delivery.data.len() as u64;
+        batch.push(delivery);
+    }
+    Ok(batch)
+}
+
+/// Converts a delivery. Its routing key is left out when it only names the topic or the queue.
+pub(super) fn received(tag_base: u64, delivery: Delivery) -> Received {
+    let Delivery { delivery_tag, exchange, routing_key, properties, data, .. } = delivery;
+    let is_own_key = !exchange.as_str().is_empty() && exchange != routing_key;
+    let mut message = message_of(&properties, if is_own_key { routing_key.as_str() } else { "" }, data);
+    message.headers.retain(|(name, _)| !REDELIVERY_HEADERS.contains(&name.as_str()));
+    let sequence = sequence_of(&properties).map(|sequence| HeaderValue::Text(sequence.to_string()));
+    message.headers.extend(sequence.map(|sequence| (SEQUENCE_HEADER.to_owned(), sequence)));
+    // A publisher's `timestamp` has whole seconds, and some clients write milliseconds there.
+    let seconds = properties.timestamp().and_then(|seconds| u32::try_from(seconds).ok());
+    Received {
+        tag: tag_base + delivery_tag,
+        message,
+        published_at: seconds.map(|at| Timestamp::from_seconds(at.into())),
+    }
+}
+
+/// Makes dead letters of the messages that the library cannot parse, so that the next session gets past them.
+async fn set_aside_unreadable(broker: &RabbitMq, session: &Session, prefetch: u16) -> Result<(), BackendError> {
+    let queue = &session.queue().name;
+    let destination = Destination::DeadLetters(queue.clone());
+    let mut search = Search::by_consumer(&broker.endpoints, queue, prefetch).await.map_err(RabbitError::from)?;
+    while let Some((properties, payload)) = search.next().await.map_err(RabbitError::from)? {
+        let now = service::SystemClock::new().now();
+        let mut message = message_of(&properties, "", payload);
+        if message.id.is_empty() {
+            message.id = queue_backend::new_id(now);
+        }
+        let (sequence, dead) = (now.0.unsigned_abs() / 1_000, Some((DeadReason::Refused, now)));
+        let envelope = Envelope { sequence, dead, error: unreadable::REASON.to_owned(), ..Envelope::default() };
+        broker.publish_routed(&destination, &[Outgoing { message: &message, envelope }]).await.remove(0)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! A connection that many tasks share, opened again when it is needed after a failure.
+
+use crate::connection::{Endpoints, close, lost};
+use crate::error::RabbitError;
+use lapin::Connection;
+use parking_lot::Mutex;
+use queue_backend::{BackendError, BackendKind};
+use queue_broker::limits::{BROKER_DEADLINE, RETRY_PAUSE};
+use std::sync::Arc;
+use tokio::time::Instant;
+
+pub(super) struct Link {
+    endpoints: Endpoints,
+    name: &'static str,
+    current: Mutex<Option<Arc<Connection>>>,
+    /// Held while connecting. Keeps the last failure, which those who waited get without trying again.
+    connecting: tokio::sync::Mutex<Option<(Instant, String)>>,
+}
+
+impl Link {
+    pub(super) fn new(endpoints: Endpoints, name: &'static str) -> Link {
+        Link { endpoints, name, current: Mutex::default(), connecting: tokio::sync::Mutex::default() }
+    }
+
+    pub(super) async fn connection(&self) -> Result<Arc<Connection>, BackendError> {
+        let open = || self.current.lock().clone().filter(|connection| connection.status().connected());
+        if let Some(connection) = open() {
+            return Ok(connection);
+        }
+        let mut failure = self.connecting.lock().await;
+        if let Some(connection) = open() {
+            return Ok(connection);
+        }
+        if let Some((_, reason)) = failure.as_ref().filter(|(at, _)| at.elapsed() < RETRY_PAUSE) {
+            return Err(BackendKind::RabbitMq.unavailable(reason));
+        }
+        let connected = self.endpoints.connect(self.name).await;
+        let connection = Arc::new(connected.inspect_err(|error| *failure = Some((Instant::now(), error.to_string())))?);
+        *self.current.lock() = Some(connection.clone());
+        Ok(connection)
+    }
+
+    /// Stops using a connection that has gone silent. It closes when its last user is done.
+    pub(super) fn discard(&self, connection: &Arc<Connection>) {
+        self.current.lock().take_if(|current| Arc::ptr_eq(current, connection));
+    }
+
+    /// Does something on the connection, within the deadline.
+    pub(super) async fn run<T>(
+        &self,
+        work: impl AsyncFnOnce(&Connection) -> Result<T, RabbitError>,
+    ) -> Result<T, BackendError> {
+        let connection = self.connection().await?;
+        let outcome = guarded(&connection, work(&connection)).await;
+        if matches!(outcome, Err(RabbitError::Late { .. })) {
+            self.discard(&connection);
+        }
+        Ok(outcome?)
+    }
+
+    pub(super) async fn close(&self) {
+        let current = self.current.lock().take();
+        if let Some(connection) = current {
+            close(&connection).await;
+        }
+    }
+}
+
+/// Waits for work on a connection until the deadline, or until the connection is lost.
+pub(super) async fn guarded<T>(
+    connection: &Connection,
+    work: impl Future<Output = Result<T, RabbitError>>,
+) -> Result<T, RabbitError> {
+    tokio::select! {
+        biased;
+        outcome = work => outcome,
+        error = lost(connection) => Err(error),
+        () = tokio::time::sleep(BROKER_DEADLINE) => Err(RabbitError::Late { what: "respond" }),
+    }
+}

@@ -1,0 +1,21 @@
+//! RabbitMQ for the queue-bridge, by lapin: as the backend that holds the messages ([`RabbitMq`]), or beside the embedded
+//! queue, which imports from it and exports to it ([`routes`]).
+//!
+//! Always true:
+//! - connections and channels are supervised here and never recovered by the library, which duplicates bindings when it
+//!   does so;
+//! - each wait for the broker has a deadline: a connection that the broker blocks stops all writes.
+//!
+//! Start at [`RabbitMq::new`].
+
+mod broker;
+mod connection;
+mod error;
+pub mod properties;
+mod raw_client;
+pub mod routes;
+mod topology;
+mod unreadable;
+
+pub use broker::RabbitMq;
+pub use connection::Endpoints;

@@ -1,0 +1,110 @@
+//! Messages that RabbitMQ delivers and the AMQP library cannot parse, such as those with a binary correlation id.
+//!
+//! The library ends the connection at such a message. Consuming again would stop at it each time, and a quorum queue with a delivery
+//! limit would in the end drop it together with the messages around it. So it is fetched by [`RawClient`] and set aside in a readable form.
+
+use crate::connection::{CLOSE_DEADLINE, Endpoints};
+use crate::raw_client::{RawClient, RawMessage};
+use futures_util::Stream;
+use lapin::protocol::{basic, parse_class};
+use lapin::types::{AMQPValue, FieldTable};
+use lapin::{BasicProperties, ErrorKind, Event};
+use std::io;
+
+/// The header that keeps unreadable properties, as AMQP encodes them.
+const PROPERTIES: &str = "outrigger-properties";
+/// Longer ones are cut: the header has to fit into a frame.
+const PROPERTIES_BYTES_MAX: usize = 120 * 1024;
+pub(crate) const REASON: &str =
+    "its properties or routing key cannot be read: a string is not UTF-8, or headers are nested too deeply";
+
+/// Tells whether the events of a connection say that it ended at such a message.
+pub(super) async fn is_reported(events: impl Stream<Item = Event>) -> bool {
+    let mut events = std::pin::pin!(events);
+    let search = async {
+        while let Some(event) = std::future::poll_fn(|cx| events.as_mut().poll_next(cx)).await {
+            if matches!(event, Event::Error(error) if matches!(error.kind(), ErrorKind::ParsingError(_))) {
+                return true;
+            }
+        }
+        false
+    };
+    tokio::time::timeout(CLOSE_DEADLINE, search).await.unwrap_or(false)
+}
+
+/// A search for unreadable messages among the first ones of a queue. The others go back when it ends.
+pub(crate) struct Search {
+    /// `None` at the end, and while a blocking thread has it.
+    client: Option<RawClient>,
+    /// The queue to `get` from; `None` for a consumer.
+    queue: Option<String>,
+    left: u32,
+    /// The method of the message that was returned last.
+    found: Option<Vec<u8>>,
+}
+
+impl Search {
+    /// Fetches up to `count` messages one by one.
+    pub(crate) async fn by_get(endpoints: &Endpoints, queue: &str, count: u16) -> io::Result<Search> {
+        let client = Some(connect(endpoints).await?);
+        Ok(Search { client, queue: Some(queue.to_owned()), left: count.into(), found: None })
+    }
+
+    /// Fetches as a consumer. With the prefetch of the last consumer it takes all that that one returned, which keeps their
+    /// order.
+    pub(crate) async fn by_consumer(endpoints: &Endpoints, queue: &str, prefetch: u16) -> io::Result<Search> {
+        let (mut client, queue) = (connect(endpoints).await?, queue.to_owned());
+        let client = blocking(move || client.consume(&queue, prefetch).map(|()| client)).await?;
+        Ok(Search { client: Some(client), queue: None, left: 10 * u32::from(prefetch), found: None })
+    }
+
+    /// Acknowledges the message that it returned last, which the caller has kept elsewhere, and returns the readable
+    /// properties and the payload of the next one.
+    pub(crate) async fn next(&mut self) -> io::Result<Option<(BasicProperties, Vec<u8>)>> {
+        let Some(mut client) = self.client.take() else { return Ok(None) };
+        let (queue, mut left, before) = (self.queue.clone(), self.left, self.found.take());
+        let search = move || {
+            before.iter().try_for_each(|method| client.ack(method))?;
+            while left > 0 {
+                left -= 1;
+                let Some(message) = (match &queue {
+                    Some(queue) => client.get(queue)?,
+                    None => client.delivery()?,
+                }) else {
+                    break;
+                };
+                if let Some(properties) = readable_form(&message) {
+                    return Ok(Some((client, left, message, properties)));
+                }
+            }
+            client.close().map(|()| None)
+        };
+        let Some((client, left, message, properties)) = blocking(search).await? else { return Ok(None) };
+        (self.client, self.left, self.found) = (Some(client), left, Some(message.method));
+        Ok(Some((properties, message.payload)))
+    }
+}
+
+async fn connect(endpoints: &Endpoints) -> io::Result<RawClient> {
+    let endpoints = endpoints.clone();
+    blocking(move || {
+        let (node, authorities) = endpoints.current();
+        RawClient::connect(node, authorities)
+    })
+    .await
+}
+
+/// The properties to keep a message with; `None` when the library can read it as it is.
+fn readable_form(message: &RawMessage) -> Option<BasicProperties> {
+    if let Ok((_, properties)) = basic::parse_properties(&message.properties[..]) {
+        return parse_class(&message.method[..]).is_err().then_some(properties);
+    }
+    let kept = message.properties.get(..PROPERTIES_BYTES_MAX).unwrap_or(&message.properties);
+    let mut headers = FieldTable::default();
+    headers.insert(PROPERTIES.into(), AMQPValue::ByteArray(kept.to_vec().into()));
+    Some(BasicProperties::default().with_headers(headers))
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    tokio::task::spawn_blocking(work).await?
+}

@@ -1,0 +1,76 @@
+//! Opens and stops the backend that the configuration names.
+
+use crate::config::{BrokerAddress, QueueBridgeConfig};
+use crate::error::QueueBridgeError;
+use crate::replicas::ReplicaListener;
+use queue_backend::QueueBackend;
+use queue_broker::{Broker, BrokerBackend, BrokerSettings, Spool};
+use queue_embedded::Embedded;
+use queue_rabbitmq::RabbitMq;
+use service::Environment;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The directory of the embedded queue in the data directory of the process, with a lock of its own.
+const FOLDER: &str = "queue";
+
+/// The backend that serves the API, and its parts.
+#[derive(Clone)]
+pub(crate) struct Backends {
+    pub(crate) serving: Arc<dyn QueueBackend>,
+    /// It serves, or it holds the spool.
+    pub(crate) embedded: Option<Arc<Embedded>>,
+    pub(crate) broker: Option<Arc<BrokerBackend>>,
+    pub(crate) spool: Option<Arc<Spool>>,
+}
+
+impl Backends {
+    /// With a broker it also binds the listener for replicas, by default at the IP address of `http`.
+    pub(crate) fn open(
+        config: &QueueBridgeConfig,
+        http: SocketAddr,
+        environment: &Environment,
+    ) -> Result<(Backends, Option<ReplicaListener>), QueueBridgeError> {
+        let dir = environment.data_dir.join(FOLDER);
+        let open_embedded =
+            || Embedded::open(config.engine(&dir, environment.budget.limit_bytes()), environment).map(Arc::new);
+        let Some(address) = config.backend.broker().map_err(QueueBridgeError::Backend)? else {
+            let embedded = open_embedded()?;
+            return Ok((
+                Backends { serving: embedded.clone(), embedded: Some(embedded), broker: None, spool: None },
+                None,
+            ));
+        };
+        let listener = ReplicaListener::bind(&config.backend, http.ip(), &address.nodes())?;
+        let client: Arc<dyn Broker> = match address {
+            BrokerAddress::RabbitMq(endpoints) => Arc::new(RabbitMq::new(endpoints)),
+            BrokerAddress::Kafka(settings) => settings.connect().map_err(QueueBridgeError::Backend)?,
+        };
+        let embedded = config.backend.spool.then(open_embedded).transpose()?;
+        if embedded.is_none() && dir.join("wal").is_dir() {
+            tracing::warn!(
+                "the data directory has an embedded queue or a spool, whose messages are not served with this queue.backend"
+            );
+        }
+        let settings = BrokerSettings {
+            address: listener.address().clone(),
+            prefetch: config.backend.prefetch,
+            is_needed: embedded.is_none(),
+        };
+        let broker = BrokerBackend::start(client, settings, environment);
+        let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), environment));
+        Ok((Backends { serving: broker.clone(), embedded, broker: Some(broker), spool }, Some(listener)))
+    }
+
+    /// Stops in the order in which messages flow, and returns the names of the tasks that were late.
+    pub(crate) async fn stop(&self, within: Duration) -> Vec<&'static str> {
+        let Some((spool, embedded)) = self.spool.as_ref().zip(self.embedded.as_ref()) else {
+            return self.serving.stop(within).await;
+        };
+        let mut late = spool.stop(within / 4).await;
+        let (of_broker, of_embedded) = tokio::join!(self.serving.stop(within / 2), embedded.stop(within / 2));
+        late.extend(of_broker.into_iter().chain(of_embedded));
+        late
+    }
+}

@@ -1,0 +1,127 @@
+//! The section `queue.backend` of the configuration file.
+
+use queue_kafka::KafkaSettings;
+use queue_rabbitmq::Endpoints;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::config::{Check, ListenAddress};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+const URL_KEY: &str = "queue.backend.url";
+pub(crate) const REPLICAS_KEY: &str = "queue.backend.replicas.listen";
+
+/// A RabbitMQ or Kafka cluster that holds the messages.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct BackendConfig {
+    /// The broker: amqp://[user:password@]host[:port][/vhost], amqps:// for TLS, or kafka://[user:password@]host[:port].
+    /// Separate the hosts of a cluster with commas.
+    pub url: Option<String>,
+    /// PEM file with CA certificates to trust. With Kafka, it turns TLS on.
+    pub ca_file: Option<PathBuf>,
+    /// How many unsettled messages of one subscription are fetched from the broker. Use the same value on all replicas.
+    #[schemars(range(min = 1, max = 20_000))]
+    pub prefetch: u16,
+    /// Store publishes on the local disk first, and answer 202. They then succeed while the broker is down, but the
+    /// queue-bridge needs a volume.
+    pub spool: bool,
+    /// Settings for Kafka.
+    pub kafka: KafkaConfig,
+    /// How the replicas of the queue-bridge reach each other.
+    pub replicas: ReplicasConfig,
+}
+
+/// Settings for Kafka.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct KafkaConfig {
+    /// Partitions of a topic that the queue-bridge creates. Defaults to the broker's num.partitions.
+    #[schemars(range(min = 1, max = 1_000))]
+    pub partitions: Option<u16>,
+    /// Replicas of a topic that the queue-bridge creates. Defaults to three, or fewer if fewer brokers are up.
+    #[schemars(range(min = 1, max = 100))]
+    pub replication_factor: Option<u16>,
+    /// Properties of librdkafka, such as `{ security.protocol: sasl_ssl, sasl.mechanism: PLAIN }`.
+    pub properties: BTreeMap<String, String>,
+}
+
+/// How the replicas of the queue-bridge reach each other. They find each other through the broker.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ReplicasConfig {
+    /// Address and port to listen on. Defaults to a free port at the address of queue.http.listen.
+    pub listen: Option<ListenAddress>,
+    /// The host name or IP address at which other replicas reach this one. Defaults to the address of the listener, or to the
+    /// one that leads to the broker.
+    #[schemars(length(min = 1))]
+    pub advertise: Option<String>,
+}
+
+/// The checked address of a broker.
+pub(crate) enum BrokerAddress {
+    RabbitMq(Endpoints),
+    Kafka(KafkaSettings),
+}
+
+impl BrokerAddress {
+    /// The host and port of each node.
+    pub(crate) fn nodes(&self) -> Vec<(String, u16)> {
+        match self {
+            BrokerAddress::RabbitMq(endpoints) => endpoints.addresses(),
+            BrokerAddress::Kafka(settings) => settings.addresses(),
+        }
+    }
+}
+
+impl Default for BackendConfig {
+    fn default() -> Self {
+        let (kafka, replicas) = Default::default();
+        BackendConfig { url: None, ca_file: None, prefetch: 1_000, spool: false, kafka, replicas }
+    }
+}
+
+impl BackendConfig {
+    /// The broker; `None` for the embedded queue.
+    pub(crate) fn broker(&self) -> Result<Option<BrokerAddress>, String> {
+        let Some(url) = &self.url else { return Ok(None) };
+        match url.split_once("://").map(|(scheme, _)| scheme) {
+            Some("amqp") if self.ca_file.is_some() => Err("a ca_file needs an amqps:// URL".to_owned()),
+            Some("amqp" | "amqps") => {
+                let authorities = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
+                let authorities = authorities.map_err(|error| format!("cannot read the ca_file: {error}"))?;
+                Endpoints::parse(url, authorities).map(|endpoints| Some(BrokerAddress::RabbitMq(endpoints)))
+            }
+            Some("kafka") => {
+                let mut settings = KafkaSettings::parse(url, self.ca_file.as_deref(), &self.kafka.properties)?;
+                (settings.partitions, settings.replication_factor) =
+                    (self.kafka.partitions, self.kafka.replication_factor);
+                settings.check().map(|()| Some(BrokerAddress::Kafka(settings)))
+            }
+            _ => Err("the URL names no broker that the queue-bridge supports".to_owned()),
+        }
+    }
+
+    pub(super) fn check(&self, check: &mut Check<'_>) {
+        if let Some(file) = &self.ca_file {
+            check.require_readable("queue.backend.ca_file", file);
+        }
+        match self.broker() {
+            Err(_) if check.is_invalid("queue.backend.ca_file") => {}
+            Err(error) => {
+                check.refuse(&[URL_KEY], error, "amqp://USER:PASSWORD@HOST:5672, amqps://... or kafka://HOST:9092")
+            }
+            Ok(None) if self.spool => {
+                check.refuse(&["queue.backend.spool"], "a spool needs a broker", "a queue.backend.url beside it")
+            }
+            Ok(Some(BrokerAddress::RabbitMq(_))) if self.kafka != KafkaConfig::default() => {
+                check.refuse(
+                    &["queue.backend.kafka"],
+                    "these settings do not apply to RabbitMQ",
+                    "a kafka:// URL beside them",
+                );
+            }
+            Ok(_) => {}
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! The listener at which a replica takes the requests that others forward.
+
+use super::{TENANT_HEADER, TOKEN_HEADER};
+use crate::config::{BackendConfig, REPLICAS_KEY};
+use crate::error::QueueBridgeError;
+use crate::routes::Api;
+use http::{Request, Response, StatusCode};
+use queue_backend::ReplicaAddress;
+use rustls::pki_types::PrivatePkcs8KeyDer;
+use service::auth::Auth;
+use service::config::ListenAddress;
+use service::tls::Tls;
+use service::{
+    Access, AccessControl, BindRequest, Body, BoxFuture, Caller, Guard, Listener, ListenerGroup, ResponseBody, Secret,
+    Server, bind, full,
+};
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use subtle::ConstantTimeEq;
+
+/// Addresses for documentation, which only the default route leads to.
+const FAR_AWAY: [&str; 2] = ["192.0.2.1", "2001:db8::1"];
+
+/// A bound listener, and how other replicas call it.
+pub(crate) struct ReplicaListener {
+    listener: Listener,
+    host: String,
+    address: ReplicaAddress,
+}
+
+impl ReplicaListener {
+    pub(crate) fn bind(
+        config: &BackendConfig,
+        http: IpAddr,
+        brokers: &[(String, u16)],
+    ) -> Result<ReplicaListener, QueueBridgeError> {
+        let listen = config.replicas.listen.clone().unwrap_or_else(|| ListenAddress::new(&http.to_string(), 0));
+        let bound_ip = listen.resolve().ok().and_then(|all| Some(all.first()?.ip())).unwrap_or(http);
+        let host = config.replicas.advertise.clone().unwrap_or_else(|| reachable_ip(bound_ip, brokers).to_string());
+        let unusable = |error: &dyn std::fmt::Display| {
+            QueueBridgeError::Backend(format!("cannot make a certificate for {host}: {error}"))
+        };
+        let identity = rcgen::generate_simple_self_signed([host.clone()]).map_err(|error| unusable(&error))?;
+        let key = PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der());
+        let tls = rustls::ServerConfig::builder()
+            .with_no_client_auth()
+            .with_single_cert(vec![identity.cert.der().clone()], key.into());
+        let tls = Some(Tls::fixed(tls.map_err(|error| unusable(&error))?));
+        let listener = bind(BindRequest { key: REPLICAS_KEY, address: &listen, has_credentials: true, tls })?;
+        let port = listener.address().port();
+        let authority =
+            host.parse().map_or_else(|_| format!("{host}:{port}"), |ip: IpAddr| SocketAddr::new(ip, port).to_string());
+        let mut token = [0; 32];
+        service::fill_random(&mut token);
+        let token = Secret::new(token.iter().map(|byte| format!("{byte:02x}")).collect());
+        tracing::info!(address = authority.as_str(), "the queue-bridge listens for its other replicas");
+        let address =
+            ReplicaAddress { id: service::clock::random_u64(), authority, certificate: identity.cert.pem(), token };
+        Ok(ReplicaListener { listener, host, address })
+    }
+
+    pub(crate) fn address(&self) -> &ReplicaAddress {
+        &self.address
+    }
+
+    pub(crate) fn serve(self, listeners: &ListenerGroup, server: Arc<Server>, api: Api) {
+        // The service checks the token itself.
+        let (guard, auth) = (Guard::new(&[self.host], &[]), Arc::new(Auth::new(None, Vec::new())));
+        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(|_, _| Access::Open)));
+        let app = ReplicaApp { api, token: Arc::new(self.address.token) };
+        listeners.serve("listener for the queue-bridge's replicas", self.listener, server, front, app);
+    }
+}
+
+/// The address at which others reach a listener. For one on all addresses, that is the one which leads to the broker, or else
+/// to the default route. Connecting a UDP socket sends nothing.
+fn reachable_ip(bound: IpAddr, brokers: &[(String, u16)]) -> IpAddr {
+    if !bound.is_unspecified() {
+        return bound;
+    }
+    let targets = brokers.iter().take(1).map(|(host, port)| (host.as_str(), *port)).chain(FAR_AWAY.map(|ip| (ip, 9)));
+    let source = |target: SocketAddr| {
+        let socket = UdpSocket::bind((bound, 0)).ok()?;
+        socket.connect(target).and_then(|()| socket.local_addr()).ok().map(|address| address.ip().to_canonical())
+    };
+    let mut sources = targets.flat_map(|target| target.to_socket_addrs().into_iter().flatten()).filter_map(source);
+    sources.find(|ip| !ip.is_loopback()).unwrap_or_else(|| service::reachable(SocketAddr::new(bound, 0)).ip())
+}
+
+#[derive(Clone)]
+struct ReplicaApp {
+    api: Api,
+    token: Arc<Secret<String>>,
+}
+
+impl ReplicaApp {
+    async fn respond(&self, mut request: Request<Body>) -> Result<Response<ResponseBody>, StatusCode> {
+        let headers = request.headers();
+        let [token, tenant] =
+            [TOKEN_HEADER, TENANT_HEADER].map(|name| headers.get(name).and_then(|value| value.to_str().ok()));
+        if !bool::from(token.unwrap_or_default().as_bytes().ct_eq(self.token.expose().as_bytes())) {
+            return Err(StatusCode::UNAUTHORIZED);
+        }
+        let tenant = tenant.and_then(|name| name.parse().ok()).ok_or(StatusCode::BAD_REQUEST)?;
+        request.extensions_mut().get_mut::<Caller>().ok_or(StatusCode::UNAUTHORIZED)?.tenant = tenant;
+        self.api.respond_as_owner(request).await.ok_or(StatusCode::MISDIRECTED_REQUEST)
+    }
+}
+
+impl tower_service::Service<Request<Body>> for ReplicaApp {
+    type Response = Response<ResponseBody>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response<ResponseBody>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let app = self.clone();
+        Box::pin(async move {
+            Ok(app.respond(request).await.unwrap_or_else(|status| {
+                let mut response = Response::new(full(""));
+                *response.status_mut() = status;
+                response
+            }))
+        })
+    }
+}
