@@ -1,11 +1,12 @@
-# An image from source: the binary of `cargo build --profile dist` on a small Debian, run by an unprivileged user.
+# An image from source: the binary of `cargo build --profile dist`, with Kafka, on a small Debian, run by an unprivileged user.
 # docker-compose.yml builds it. `cargo xtask release` makes the image of a version, which has the same user, paths and ports but
 # no shell.
 # Only `cargo xtask test containers` builds this file, and that suite has never been run.
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
-RUN cargo build --locked --profile dist
+# With this macro, librdkafka searches the usual places for the system's CA certificates. Its OpenSSL looks only in /usr/local/ssl.
+RUN CFLAGS=-DWITH_STATIC_LIB_libcrypto=1 cargo build --locked --profile dist --package outrigger --features kafka-static
 
 FROM debian:bookworm-slim
 RUN useradd --system --uid 10001 --create-home --home-dir /var/lib/outrigger outrigger

@@ -13,6 +13,10 @@
 #     skopeo copy oci-archive:outrigger-0.1.0.oci.tar docker-daemon:outrigger:latest
 #     docker compose up --no-build
 #
+# To run the queue-bridge on Kafka, set these before any `docker compose` command. RabbitMQ then starts too, but is not used.
+#
+#     export COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://kafka:9092
+#
 # The web UI is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its dashboards are in the
 # folder Outrigger. Senders present the token:
 #
@@ -113,17 +117,21 @@ services:
       timeout: 5s
 
   # One address for the messages of every service. Its callers' tokens have the scope `queue`.
-  # The queue has one replica and one disk: its volume holds all messages, also those that it has taken from RabbitMQ.
+  # The broker holds the messages and the subscriptions, so the queue-bridge needs no volume.
   queue-bridge:
     <<: *outrigger
+    # Compose refuses a dependency on `kafka` while that profile is off. The queue-bridge waits for its broker itself.
     depends_on: [collector, rabbitmq]
     command: [queue-bridge]
-    environment: { <<: *proxy, OUTRIGGER_CONFIG: /etc/outrigger/queue-bridge.yaml }
+    environment:
+      <<: *proxy
+      OUTRIGGER_CONFIG: /etc/outrigger/queue-bridge.yaml
+      QUEUE_BACKEND_URL: ${QUEUE_BACKEND_URL:-}
     mem_limit: 1g
     ports:
       - "127.0.0.1:7072:7072"
+    tmpfs: ["/var/lib/outrigger/data:uid=10001"]
     volumes:
-      - queue-data:/var/lib/outrigger
       - ./docker:/etc/outrigger:ro
       - ./secrets/hashes:/run/secrets/hashes:ro
     secrets:
@@ -136,8 +144,8 @@ services:
       timeout: 5s
       start_period: 30s
 
-  # For services that speak AMQP. docker/queue-bridge.yaml says which of its queues are connected to topics. Only the queue-bridge
-  # reaches it here; open port 5672 and give it a user of its own for others.
+  # The messages behind the queue-bridge. Only the queue-bridge reaches it here. For services that speak AMQP, open port 5672 and give
+  # them a user of their own.
   rabbitmq:
     image: rabbitmq:4.2
     # Its files are named after it.
@@ -154,6 +162,38 @@ services:
       test: [CMD, rabbitmq-diagnostics, --quiet, ping]
       interval: 30s
       timeout: 20s
+      start_period: 60s
+
+  # The alternative to RabbitMQ: one node that is both broker and controller. It has no published port and no password.
+  kafka:
+    image: apache/kafka:4.4.0
+    profiles: [kafka]
+    restart: unless-stopped
+    stop_grace_period: 60s
+    mem_limit: 1g
+    logging: *logging
+    environment:
+      KAFKA_HEAP_OPTS: -Xms512m -Xmx512m
+      KAFKA_NODE_ID: 1
+      KAFKA_PROCESS_ROLES: broker,controller
+      KAFKA_LISTENERS: PLAINTEXT://:9092,CONTROLLER://localhost:9093
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka:9092
+      KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@localhost:9093
+      KAFKA_LOG_DIRS: /var/lib/kafka/data
+      KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
+      # By default, Kafka's internal topics need three nodes.
+      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
+      KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
+      KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
+    volumes:
+      - kafka-data:/var/lib/kafka/data
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck:
+      test: [CMD, bash, -c, ": < /dev/tcp/127.0.0.1/9092"]
+      interval: 10s
+      timeout: 5s
       start_period: 60s
 
   # Reads logs, metrics and traces from the collector.
@@ -183,8 +223,8 @@ services:
 
 volumes:
   outrigger-data:
-  queue-data:
   rabbitmq-data:
+  kafka-data:
   grafana-data:
 
 secrets:

@@ -25,7 +25,7 @@ groups:
         labels: { severity: page }
         annotations: { summary: "alerts for receiver {{ $labels.receiver }} were dropped: {{ $labels.outcome }}" }
       - alert: OutriggerDeadLetters
-        expr: outrigger_queue_dead_letters > 0
+        expr: max by (job, tenant, topic, subscription) (outrigger_queue_dead_letters) > 0
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.topic }} / {{ $labels.subscription }} has dead letters ({{ $value }})" }
       - alert: OutriggerDeadLettersExpired
@@ -45,6 +45,15 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "route {{ $labels.route }} is disconnected from its broker; run `outrigger queue routes`" }
+      - alert: OutriggerQueueBackendDown
+        expr: outrigger_queue_backend_connected == 0
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "queue-bridge {{ $labels.instance }} cannot reach its broker; check its log" }
+      - alert: OutriggerSpooledMessagesRefused
+        expr: outrigger_queue_spool_refused_messages > 0
+        labels: { severity: ticket }
+        annotations: { summary: "the broker refused messages in the spool of {{ $labels.instance }} ({{ $value }} held); check its log" }
       - alert: OutriggerEventLoopStalls
         expr: increase(outrigger_event_loop_stall_seconds_sum[5m]) > 3
         labels: { severity: ticket }

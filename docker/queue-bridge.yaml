@@ -7,9 +7,5 @@ telemetry:
   otlp: { endpoint: "http://collector:4317", token_file: /run/secrets/token, metrics_interval: 15s }
 queue:
   http: { listen: "0.0.0.0:7072" }
-  # What services publish to the queue `orders` of RabbitMQ is in the topic `orders`, and what is published to the topic `mails` goes
-  # to its queue `mails`. All other topics are here only.
-  rabbitmq:
-    url: "amqp://guest:guest@rabbitmq:5672/%2f"
-    consume: [{ queue: orders, topic: orders }]
-    publish: [{ topic: mails, routing_key: mails }]
+  # The broker has the messages. Without `backend`, the queue-bridge has them, and needs a volume.
+  backend: { url: "${env:QUEUE_BACKEND_URL:-amqp://guest:guest@rabbitmq:5672/%2f}" }

@@ -8,8 +8,8 @@ resources:
   - cache-proxy.yaml
   - queue-bridge.yaml
   - network.yaml
-# For three collectors that share a bucket:
-# components: [bucket]
+# `bucket` runs three collectors that share a bucket, and `broker` runs two queue-bridges on a RabbitMQ or Kafka. Keep one or both:
+# components: [bucket, broker]
 configMapGenerator:
   - name: outrigger-config
     files:

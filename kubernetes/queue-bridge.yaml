@@ -1,15 +1,14 @@
 # Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
-# One address for the messages of every service. The queue has one replica and one disk: its volume holds all messages, also those
-# that it has taken from RabbitMQ. If the volume is lost, so are they.
+# One address for the messages of every service. The embedded queue has one replica and one disk: if the volume is lost, so are the
+# messages. In front of a RabbitMQ or Kafka, the queue-bridge needs no volume and can have several replicas.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: queue-bridge
   labels: { app.kubernetes.io/name: queue-bridge, app.kubernetes.io/part-of: outrigger }
 spec:
-  # Do not raise this. Replicas cannot share a queue.
+  # Do not raise this. Two processes cannot share one volume.
   replicas: 1
-  # Two processes cannot share one volume.
   strategy: { type: Recreate }
   selector:
     matchLabels: { app.kubernetes.io/name: queue-bridge }

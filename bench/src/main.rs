@@ -18,6 +18,12 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 enum Benchmark {
     /// Latency of a durable acknowledgement
     Ack,
+    /// The queue-bridge on RabbitMQ and Kafka, beside direct clients
+    Broker {
+        /// Measure only this broker
+        #[arg(value_parser = bench::broker::BROKERS)]
+        broker: Option<String>,
+    },
     /// The cost of a bucket, and the lag between collectors that share one; needs MinIO
     Bucket(bench::bucket::BucketSettings),
     /// The cache beside Redis, Valkey and another proxy
@@ -42,7 +48,7 @@ enum Benchmark {
     },
     /// The cost of exposing metrics for scraping
     MetricsOut,
-    /// The queue beside RabbitMQ
+    /// The embedded queue beside plain writes to the disk
     Queue {
         /// Measure only this part
         #[arg(value_parser = bench::queue::PARTS)]
@@ -78,6 +84,7 @@ enum Benchmark {
 fn main() -> ExitCode {
     let result = match Benchmark::parse() {
         Benchmark::Ack => bench::ack::run(),
+        Benchmark::Broker { broker } => bench::broker::run(broker.as_deref()),
         Benchmark::Bucket(settings) => bench::bucket::run(&settings),
         Benchmark::Cache => bench::cache::run(),
         Benchmark::Fleet(settings) => bench::first_page::run(&settings),

@@ -7,18 +7,13 @@
 //!
 //! Then, alone: `http_cpu_us`, the processor time of a queue-bridge for a message over HTTP, one in each request, 64 connections.
 //!
-//! Then RabbitMQ, spoken to directly by lapin and through a topic, in turns, until it has confirmed every message:
-//! - `rabbit_batch_ratio`: two publishers with a thousand messages outstanding each, through us over directly;
-//! - `rabbit_single_ratio`: 64 publishers with one outstanding each.
-//!
 //! Last, `restart_10m_s` and `restart_10m_rss_mib`: seconds from the start of a queue-bridge with ten million messages waiting to the
-//! first that is pulled, and its memory then. `bench queue engine`, `http`, `rabbit` or `restart` measure one part and keep no file.
+//! first that is pulled, and its memory then. `bench queue engine`, `http` or `restart` measure one part and keep no file.
 //!
 //! Start at [`run`].
 
 mod engine_side;
-mod http_side;
-mod rabbit_side;
+pub(crate) mod http_side;
 mod restart;
 
 use crate::bare_loop::{BareLoop, Done};
@@ -30,7 +25,6 @@ use bytes::Bytes;
 use engine_side::EngineSide;
 use http_side::HttpSide;
 use parking_lot::Mutex;
-use rabbit_side::RabbitSide;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -66,7 +60,7 @@ impl Speed {
 }
 
 /// What can be measured alone.
-pub const PARTS: [&str; 4] = ["engine", "http", "rabbit", "restart"];
+pub const PARTS: [&str; 3] = ["engine", "http", "restart"];
 
 /// Measures all sides, or one of [`PARTS`], and prints the figures. Those of a part are not kept.
 pub fn run(part: Option<&str>) -> io::Result<()> {
@@ -86,10 +80,6 @@ pub fn run(part: Option<&str>) -> io::Result<()> {
     if is_wanted("http") {
         figures.push(("http_cpu_us", measure_http(&dir.path().join("http"), &mut report)?));
     }
-    if is_wanted("rabbit") {
-        let [batches, single] = measure_rabbit(&dir.path().join("rabbit"), &mut report)?;
-        figures.extend([("rabbit_batch_ratio", batches), ("rabbit_single_ratio", single)]);
-    }
     if is_wanted("restart") {
         let (seconds, memory_mib) = restart::measure(&dir.path().join("restart"))?;
         figures.extend([("restart_10m_s", seconds), ("restart_10m_rss_mib", memory_mib)]);
@@ -100,24 +90,6 @@ pub fn run(part: Option<&str>) -> io::Result<()> {
         return Ok(());
     }
     report.end(&figures, syncs)
-}
-
-/// The medians of both ratios.
-fn measure_rabbit(dir: &Path, report: &mut Report) -> io::Result<[f64; 2]> {
-    let rabbit = RabbitSide::start(dir)?;
-    rabbit.round()?;
-    report.line("round  batches: lapin/s     us/s  ratio   single: lapin/s     us/s  ratio");
-    let (mut batches, mut singles) = (Vec::new(), Vec::new());
-    for round in 1..=ROUNDS {
-        let [(direct, through_us), (single_direct, single_through_us)] = rabbit.round()?;
-        let (batch, single) = (through_us / direct, single_through_us / single_direct);
-        report.line(&format!(
-            "{round:>5} {direct:>17.0} {through_us:>8.0} {batch:>6.2} {single_direct:>17.0} {single_through_us:>8.0} {single:>6.2}"
-        ));
-        batches.push(batch);
-        singles.push(single);
-    }
-    Ok([median(&batches), median(&singles)])
 }
 
 /// The medians of both ratios, and of the processor time of a publish.

@@ -1,6 +1,5 @@
 # Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
-# Callers send a token with the scope `queue`. The messages are in this process; docs/reference/queue.md says how topics are connected to a
-# RabbitMQ.
+# Callers send a token with the scope `queue`. The messages are in this process, unless `backend` names a RabbitMQ or Kafka.
 data_dir: /var/lib/outrigger/data
 security:
   token_file: /run/secrets/tokens.yaml

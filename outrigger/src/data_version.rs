@@ -91,7 +91,8 @@ fn refusal(dir: &Path, found: &str, own: Version, also: &str) -> Failure {
 
 /// Notes that `own` runs on the directories, which the caller has locked.
 pub(crate) fn record(disk: &dyn Disk, dirs: &[PathBuf], own: &str) {
-    for dir in dirs {
+    // A queue-bridge on a broker has no directory.
+    for dir in dirs.iter().filter(|dir| dir.is_dir()) {
         let path = dir.join(FILE_NAME);
         if FORMAT.read(disk, &path).is_ok_and(|found| found.as_deref() == Some(own.as_bytes())) {
             continue;

@@ -43,13 +43,20 @@ cache:
   storage: {}
   config: {}
 
-# The queue has one replica and one disk, so `replicas` is refused. Its volume holds all messages, also those that it has taken from
-# RabbitMQ: choose a storage class that survives the loss of a node.
 queue:
   enabled: true
+  # A RabbitMQ or Kafka that holds the messages. Set one of the two, or neither for the embedded queue.
+  backend:
+    # amqp://…, amqps://… or kafka://…
+    url: ""
+    # For a URL with a password: a secret that you create, with the key QUEUE_BACKEND_URL.
+    existingSecret: ""
+  # The default is 2 with a broker. Without one, or with config.queue.backend.spool, there is exactly one replica.
+  replicas: null
   resources:
     requests: { cpu: 500m, memory: 512Mi }
     limits: { memory: 1Gi }
+  # The volume of the embedded queue or of a spool. It holds messages, so choose a storage class that survives the loss of a node.
   storage: { size: 20Gi }
   config: {}
 

@@ -64,7 +64,14 @@ pub struct Stored {
 #[serde(untagged)]
 enum Outcome {
     Stored(Stored),
-    Refused { id: String, error: ErrorDetails },
+    Refused(Refused),
+}
+
+/// A message that was not stored.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Refused {
+    id: String,
+    error: ErrorDetails,
 }
 
 /// One result for each message, in order.
@@ -81,6 +88,12 @@ enum RepeatedOrBatch {
     Batch(Outcomes),
 }
 
+/// Any bytes.
+#[derive(JsonSchema)]
+#[schemars(extend("format" = "binary"))]
+#[expect(dead_code, reason = "describes a request body")]
+struct BinaryPayload(String);
+
 /// The content of a publish request: one message, or a batch of events.
 enum PublishContent {
     One(Arc<[NewMessage; 1]>),
@@ -90,7 +103,11 @@ enum PublishContent {
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_topic(Method::POST, PATH, "Publish a message")
         .named("messages", "publish_message")
-        .description("The body is the payload. With `ce-…` headers it is a CloudEvent in binary form.")
+        .description(
+            "The body is the payload, of any media type. With `ce-…` headers it is a CloudEvent in binary form. With the \
+             media type `application/cloudevents+json` it is one in structured form, and with \
+             `application/cloudevents-batch+json` a list of them.",
+        )
         .header("idempotency-key", "A second message with this key within ten minutes is a duplicate.")
         .header("outrigger-ordering-key", "Messages with the same key are in flight one at a time.")
         .header("outrigger-routing-key", "RabbitMQ's routing key. Consumers get it as the header `amqp-routing-key`.")
@@ -99,9 +116,10 @@ pub(crate) fn declare(routes: &mut Routes) {
         .header("outrigger-ttl", "Time to live once the message is due, such as `1h`.")
         .header("outrigger-header-NAME", "Delivered with the message as the header NAME.")
         .header("traceparent", "Delivered with the message, like `tracestate` and `baggage`.")
-        .body_as::<Value>("*/*")
-        .body_as::<Map<String, Value>>("application/cloudevents+json")
-        .body_as::<Vec<Map<String, Value>>>("application/cloudevents-batch+json")
+        // Generated clients fail with more: openapi-python-client at `*/*`, and at a body that is a list or any value;
+        // @hey-api/openapi-ts labels every message with the first type that ends in `json`.
+        .body::<Map<String, Value>>()
+        .body_as::<BinaryPayload>("application/octet-stream")
         .body_example(r#"{"order": 1017}"#)
         .json::<Stored>(201, "The message is stored durably.")
         .json::<Stored>(
@@ -443,7 +461,7 @@ async fn publish_many(
         Ok(Published { sequence, is_duplicate }) => {
             Outcome::Stored(Stored { id, sequence, duplicate: is_duplicate, spooled })
         }
-        Err(error) => Outcome::Refused { id, error: ApiError::from(error).into_reason() },
+        Err(error) => Outcome::Refused(Refused { id, error: ApiError::from(error).into_reason() }),
     });
     whole.respond(Outcomes { results: results.collect() }).await
 }

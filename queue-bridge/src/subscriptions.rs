@@ -12,8 +12,9 @@ use basics::{ErrorClass, Timestamp};
 use http::{Method, StatusCode};
 use queue_backend::{BackendKind, Capability};
 use queue_engine::{Filter, SubscriptionSettings, SubscriptionView, TopicPosition};
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -97,7 +98,7 @@ struct ChangesBody {
 /// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[schemars(rename = "Filter")]
+#[schemars(rename = "Filter", transform = as_one_object)]
 enum FilterBody {
     Exact(BTreeMap<String, String>),
     Prefix(BTreeMap<String, String>),
@@ -105,6 +106,17 @@ enum FilterBody {
     All(Vec<FilterBody>),
     Any(Vec<FilterBody>),
     Not(Box<FilterBody>),
+}
+
+/// Describes an enum as one object with exactly one of its fields. openapi-python-client cannot read a recursive `oneOf`.
+fn as_one_object(schema: &mut Schema) {
+    let Some(Value::Array(variants)) = schema.remove("oneOf") else { return };
+    let fields = variants.iter().filter_map(|variant| variant["properties"].as_object().cloned()).flatten();
+    schema.insert("type".into(), "object".into());
+    schema.insert("properties".into(), Value::Object(fields.collect()));
+    schema.insert("additionalProperties".into(), false.into());
+    schema.insert("minProperties".into(), 1.into());
+    schema.insert("maxProperties".into(), 1.into());
 }
 
 /// A position in a topic: `earliest`, `latest`, a sequence, or an RFC 3339 time.

@@ -1,6 +1,7 @@
 //! `docker-compose.yml` and the files that it hands to its containers: every path, port, name and secret in them fits the others
 //! and the program. No container is run.
 
+use crate::queue::deployment::Replica;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -8,8 +9,10 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::binary_path;
 use testkit::rabbitmq::RabbitMq;
+use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::{repository, require_program, suite_command};
 
 /// Reads YAML with Debian's Python and its PyYAML.
@@ -248,27 +251,68 @@ mod suite_compose {
         crate::cache::check_valkey_takes(&command[1..]);
     }
 
-    /// The settings of the container are tried on the broker that the tests have.
+    /// The configurations of both containers are run, with the broker that the tests have.
     #[test]
-    fn the_queue_bridge_finds_rabbitmq_where_it_is() {
+    fn the_queue_bridge_keeps_its_messages_in_rabbitmq_and_needs_no_volume() {
         let compose = compose();
-        let queue = yaml(&file("docker/queue-bridge.yaml"));
-        let url = queue["queue"]["rabbitmq"]["url"].as_str().unwrap();
-        let (name, rest) = url.strip_prefix("amqp://guest:guest@").unwrap().split_once(':').unwrap();
-        let service = &compose["services"][name];
-        assert!(service["image"].as_str().unwrap().starts_with("rabbitmq:4") && rest == "5672/%2f", "{service}");
+        let (bridge, service) = (&compose["services"]["queue-bridge"], &compose["services"]["rabbitmq"]);
+        assert!(service["image"].as_str().unwrap().starts_with("rabbitmq:4"), "{service}");
         assert!(service["ports"].is_null(), "everybody knows its password");
-        assert!(compose["services"]["queue-bridge"]["depends_on"].to_string().contains(name));
+        assert!(bridge["depends_on"].to_string().contains("rabbitmq"));
+        assert_eq!(mounts_of(bridge).len(), texts(&bridge["volumes"]).len(), "{bridge}");
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("rabbitmq.conf"), file("docker/rabbitmq.conf")).unwrap();
         let broker = RabbitMq::start(dir.path()).unwrap();
         let users = broker.control(&["eval", "application:get_env(rabbit, loopback_users)."]).unwrap();
         assert_eq!(users.trim(), "{ok,[]}", "guests may come from the other containers");
+
+        let config = config_of(bridge).replace("@rabbitmq:5672/", &format!("@127.0.0.1:{}/", broker.port));
+        let (token, secrets) = (make_secrets(dir.path()), dir.path().join("secrets"));
+        let config = config.replace("/run/secrets/token", "/run/secrets/fleet.token");
+        let mut config = yaml(&config.replace("/run/secrets", secrets.to_str().unwrap()));
+        // Each replica gets a new, empty directory.
+        config["data_dir"] = Value::Null;
+        let post_to_new_replica = |path: &str, body: &str| {
+            let replica = Replica::start_at(reserve_address().unwrap(), config.clone());
+            replica.wait_until_ready();
+            let (path, bearer) = (format!("/api/v1/queue/topics/orders/{path}"), format!("Bearer {token}"));
+            eventually("the request succeeds", || {
+                let mut connection = HttpConnection::connect(replica.address(), DEADLINE).unwrap();
+                let response =
+                    connection.request("POST", &path, &[("authorization", &bearer)], body.as_bytes()).unwrap();
+                if response.status < 300 { Ok(response.text()) } else { Err(response.text()) }
+            })
+        };
+        post_to_new_replica("subscriptions/billing/pull", "{}");
+        post_to_new_replica("messages", "kept");
+        let pulled = post_to_new_replica("subscriptions/billing/pull", r#"{"wait_ms": 10000}"#);
+        assert!(pulled.contains("kept"), "{pulled}");
+    }
+
+    /// The binary of this suite may lack Kafka, so only the addresses are compared.
+    #[test]
+    fn the_profile_kafka_has_a_broker_at_the_url_that_the_file_names() {
+        let text = file("docker-compose.yml");
+        let (_, rest) = text.split_once("export COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://").unwrap();
+        let address = rest.lines().next().unwrap();
+        let (name, port) = address.split_once(':').unwrap();
+        let compose = compose_with(&["--profile", "kafka"]);
+        let (service, bridge) = (&compose["services"][name], &compose["services"]["queue-bridge"]);
+        assert!(service["image"].as_str().unwrap().starts_with("apache/kafka:4."), "{service}");
+        assert_eq!(texts(&service["profiles"]), ["kafka"]);
+        assert!(service["ports"].is_null(), "it has no password");
+        let variable = |name: &str| service["environment"][format!("KAFKA_{name}")].as_str().unwrap();
+        assert_eq!(variable("ADVERTISED_LISTENERS"), format!("PLAINTEXT://{address}"));
+        assert!(variable("LISTENERS").starts_with(&format!("PLAINTEXT://:{port},")));
+        assert_eq!(texts(&service["volumes"]), [format!("kafka-data:{}:rw", variable("LOG_DIRS"))]);
+        assert!(!bridge["depends_on"].to_string().contains(name), "the profile is optional");
+        assert!(bridge["environment"]["QUEUE_BACKEND_URL"].is_string());
+        assert!(config_of(bridge).contains("url: \"${env:QUEUE_BACKEND_URL:-"));
     }
 
     #[test]
     fn files_of_containers_are_in_the_repository_and_where_their_readers_look() {
-        let compose = compose();
+        let compose = compose_with(&["--profile", "kafka"]);
         for (name, service) in compose["services"].as_object().unwrap() {
             for volume in texts(&service["volumes"]).into_iter().filter(|volume| !volume.starts_with('/')) {
                 assert!(
@@ -322,7 +366,7 @@ mod suite_compose {
 
     #[test]
     fn every_container_has_limits_and_our_image_is_never_pulled() {
-        let all = compose_with(&["--file", "docker/three-collectors.yml"]);
+        let all = compose_with(&["--file", "docker/three-collectors.yml", "--profile", "kafka"]);
         for (name, service) in all["services"].as_object().unwrap() {
             assert!(!service["mem_limit"].is_null() && service["logging"]["options"]["max-size"].is_string(), "{name}");
         }

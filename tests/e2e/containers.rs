@@ -112,6 +112,15 @@ mod suite_containers {
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
+    /// Waits until the broker behind a queue-bridge confirms a message.
+    fn check_publish(address: SocketAddr, token: &str) {
+        let headers = [("authorization", &*format!("Bearer {token}"))];
+        eventually("the broker confirms a message", || {
+            let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
+            connection.request("POST", "/api/v1/queue/topics/orders/messages", &headers, b"1").unwrap().status == 201
+        });
+    }
+
     /// A shell command that runs in a folder when the test ends.
     struct CleanUp<'a>(&'a Path, String);
 
@@ -142,15 +151,20 @@ mod suite_containers {
         }
         fs::write(dir.join("docker-compose.yml"), text).unwrap();
         let (token, compose) = (make_secrets(dir), format!("docker compose --project-name {name}"));
-        let _project = CleanUp(dir, format!("{compose} down --volumes"));
+        let _project = CleanUp(dir, format!("{compose} --profile kafka down --volumes"));
         shell(dir, &format!("chmod -R a+rX docker && {compose} up --no-build --wait cache-proxy queue-bridge"));
         let addresses =
             PORTS.map(|(port, _, service)| shell(dir, &format!("{compose} port {service} {port}")).parse().unwrap());
         check_ports(addresses, &token, "otr_wrong");
+        check_publish(addresses[5], &token);
 
-        let next = new_token("next", "ingest,admin,cache", &[]);
+        let next = new_token("next", "ingest,admin,cache,queue", &[]);
         write_tokens(&dir.join("secrets/hashes/tokens.yaml"), &[&next]);
         shell(dir, "chmod a+r secrets/hashes/tokens.yaml");
         check_ports(addresses, &next.secret, &token);
+
+        let on_kafka = "COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://kafka:9092";
+        shell(dir, &format!("{on_kafka} {compose} up --no-build --wait kafka queue-bridge && {compose} stop rabbitmq"));
+        check_publish(shell(dir, &format!("{compose} port queue-bridge 7072")).parse().unwrap(), &next.secret);
     }
 }

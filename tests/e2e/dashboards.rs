@@ -24,6 +24,8 @@ const LOGS: &str = "${logs}";
 
 /// The panels of this row need a bucket; `bucket/operations.rs` fills them.
 pub(crate) const BUCKET_ROW: &str = "Bucket";
+/// The panels of this row are empty for the embedded queue.
+const BROKER_ROW: &str = "Broker";
 
 fn dashboard_files() -> Vec<PathBuf> {
     let files = fs::read_dir(repository().join("dashboards")).unwrap().map(|entry| entry.unwrap().path());
@@ -347,6 +349,7 @@ fn the_dashboards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp
     for dashboard in ["cache.json", "queue.json"] {
         panel_queries(&repository().join("dashboards").join(dashboard))
             .iter()
+            .filter(|query| query.row != BROKER_ROW)
             .for_each(|query| drop(evaluate(&ours, query)));
     }
     assert!(ours.now("min_over_time(outrigger_queue_wal_limit_bytes[4m]) == 0").is_empty(), "a gauge began at 0");
@@ -413,6 +416,55 @@ mod suite_prometheus {
         promtool_passes(
             &json!({ "tests": [{ "interval": "15s", "input_series": series, "promql_expr_test": wanted.map(check) }] }),
         );
+    }
+
+    /// The subscription has moved from `old` to `new`, and the last samples of `old` are not stale yet.
+    #[test]
+    fn the_dashboard_and_the_alerts_of_the_queue_count_a_subscription_once_and_the_work_of_all_replicas() {
+        require_program("promtool");
+        let subscription = r#"tenant="default",topic="orders",subscription="billing""#;
+        let series = [
+            ("depth_messages", subscription, "7x32", "_x33 7x7"),
+            ("dead_letters", subscription, "3x32", "_x33 3x7"),
+            ("published_messages_total", r#"tenant="default",topic="orders""#, "0+15x40", "0+30x40"),
+            ("forwarded_requests_total", r#"outcome="answered""#, "0+15x40", "0+15x40"),
+            ("backend_connected", "", "0x40", "1x40"),
+            ("replicas", "", "1x40", "2x40"),
+            ("delayed_messages", "", "4x40", "5x40"),
+            ("spooled_messages", "", "6x40", "0x40"),
+        ];
+        let listed = fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
+        let series = series.map(|(name, labels, old, new)| {
+            assert!(listed.contains(&format!("`outrigger_queue_{name}`")), "{name}");
+            [("old", old), ("new", new)].map(|(instance, values)| {
+                json!({ "series": format!("outrigger_queue_{name}{{instance=\"{instance}\",{labels}}}"), "values": values })
+            })
+        });
+        let check = |expression: &str, value: u32| json!({ "expr": format!("round(sum({expression}))"), "eval_time": "10m", "exp_samples": [{ "labels": "{}", "value": value }] });
+        let mut checks = Vec::from(
+            ["DeadLetters", "QueueBackendDown"]
+                .map(|name| check(&format!("ALERTS{{alertname=\"Outrigger{name}\",alertstate=\"firing\"}}"), 1)),
+        );
+        let queries = panel_queries(&repository().join("dashboards/queue.json"));
+        for (panel, metric, value) in [
+            ("Backlog", "depth", 7),
+            ("Dead letters", "dead_letters", 3),
+            ("Published", "published", 3),
+            ("Forwarded requests", "forwarded", 2),
+            ("Connected", "connected", 1),
+            ("Replicas", "replicas", 3),
+            ("Delayed", "delayed", 9),
+            ("Spooled", "spooled", 6),
+        ] {
+            let count_before = checks.len();
+            let of_panel = queries.iter().filter(|query| query.place.ends_with(&format!("/ {panel}")));
+            checks.extend(
+                of_panel.filter(|query| query.expression.contains(metric)).map(|query| check(&query.expression, value)),
+            );
+            assert!(checks.len() > count_before, "{panel}");
+        }
+        let tests = [json!({ "interval": "15s", "input_series": series.as_flattened(), "promql_expr_test": checks })];
+        promtool_passes(&json!({ "rule_files": [repository().join("dashboards/alerts.yml")], "tests": tests }));
     }
 
     #[test]
@@ -514,7 +566,9 @@ mod suite_prometheus {
         let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
         for path in dashboard_files() {
             let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
-            for query in panel_queries(&path).into_iter().filter(|query| query.row != BUCKET_ROW) {
+            for query in
+                panel_queries(&path).into_iter().filter(|query| ![BUCKET_ROW, BROKER_ROW].contains(&&*query.row))
+            {
                 if query.is_of_logs() {
                     finds_lines(&process, &query);
                     continue;

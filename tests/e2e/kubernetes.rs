@@ -57,7 +57,9 @@ fn check_configuration(name: &str, text: &str) {
     fs::write(dir.path().join("token"), &made.stdout).unwrap();
     let (here, path) = (dir.path().display().to_string(), dir.path().join("outrigger.yaml"));
     fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
-    let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();
+    let mut check = Command::new(binary_path());
+    check.env("QUEUE_BACKEND_URL", "amqp://rabbitmq").env("POD_IP", "192.0.2.7");
+    let checked = check.args(["check", "--config"]).arg(&path).output().unwrap();
     assert!(checked.status.success(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
 }
 
@@ -128,11 +130,64 @@ mod suite_kubernetes {
     }
 
     #[test]
+    fn with_a_broker_the_queue_bridge_has_replicas_that_only_reach_each_other_and_no_volume() {
+        let with = |values: &str| render(&["--set", "image.repository=outrigger", "--set", values]).unwrap();
+        let count = |objects: &[Value], kind: &str| objects.iter().filter(|object| object["kind"] == kind).count();
+        for (values, replicas, strategy, claims) in [
+            ("queue.replicas=1", 1, "Recreate", 1),
+            ("queue.backend.existingSecret=broker", 2, "RollingUpdate", 0),
+            ("queue.backend.url=amqp://rabbitmq,queue.replicas=3", 3, "RollingUpdate", 0),
+            ("queue.config.queue.backend.url=amqp://rabbitmq", 2, "RollingUpdate", 0),
+            ("queue.backend.url=amqp://rabbitmq,queue.config.queue.backend.spool=true", 1, "Recreate", 1),
+        ] {
+            let objects = with(values);
+            let spec = &one(&objects, &["Deployment"], "queue-bridge")["spec"];
+            assert_eq!(
+                (&spec["replicas"], &spec["strategy"]["type"]),
+                (&json!(replicas), &json!(strategy)),
+                "{values}"
+            );
+            assert_eq!(count(&objects, "PersistentVolumeClaim"), claims, "{values}");
+            assert_eq!(spec["template"]["spec"]["volumes"][0]["emptyDir"].is_object(), claims == 0, "{values}");
+            assert_eq!(count(&objects, "PodDisruptionBudget"), usize::from(replicas > 1), "{values}");
+            let config = &one(&objects, &["ConfigMap"], "outrigger-config")["data"]["queue-bridge.yaml"];
+            check_configuration(values, config.as_str().unwrap());
+        }
+
+        let objects = with("queue.backend.existingSecret=broker");
+        check_schemas(objects.clone());
+        let container = &one(&objects, &["Deployment"], "queue-bridge")["spec"]["template"]["spec"]["containers"][0];
+        let config = &one(&objects, &["ConfigMap"], "outrigger-config")["data"]["queue-bridge.yaml"];
+        let backend = &yaml(config.as_str().unwrap())["queue"]["backend"];
+        let source = |setting: &Value| {
+            let is_named = |variable: &&Value| *setting == format!("${{env:{}}}", variable["name"].as_str().unwrap());
+            &container["env"].as_array().unwrap().iter().find(is_named).unwrap()["valueFrom"]
+        };
+        assert_eq!(source(&backend["url"])["secretKeyRef"]["name"], "broker");
+        assert_eq!(source(&backend["replicas"]["advertise"])["fieldRef"]["fieldPath"], "status.podIP");
+        let port = &container["ports"][1];
+        assert_eq!(backend["replicas"]["listen"], format!("0.0.0.0:{}", port["containerPort"]));
+        // A rule without ports opens all of them.
+        let opens_it = |rule: &&Value| {
+            rule["ports"].as_array().is_none_or(|ports| ports.iter().any(|open| open["port"] == port["name"]))
+        };
+        let rules = one(&objects, &["NetworkPolicy"], "bridges")["spec"]["ingress"].as_array().unwrap();
+        let callers: Vec<&Value> = rules.iter().filter(opens_it).map(|rule| &rule["from"]).collect();
+        assert_eq!(
+            callers,
+            [&json!([{ "podSelector": { "matchLabels": { "app.kubernetes.io/name": "queue-bridge" } } }])]
+        );
+    }
+
+    #[test]
     fn the_chart_refuses_values_that_cannot_work() {
         for (value, complaint) in [
             ("image.repository=", "set image.repository"),
             ("colector.storage.size=1Gi", "colector"),
-            ("queue.replicas=2", "replicas"),
+            ("queue.replicas=2", "needs a broker"),
+            ("queue.backend.url=redis://valkey", "url"),
+            ("queue.backend.url=kafka://kafka,queue.backend.existingSecret=broker", "set only one"),
+            ("queue.backend.url=kafka://kafka,queue.config.queue.backend.spool=true,queue.replicas=2", "spool"),
             ("collector.storage.size=100GB", "size"),
             ("bucket.collectors=0", "collectors"),
             ("cache.replicas=2", "needs cache.config.cache.backend"),

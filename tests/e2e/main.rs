@@ -79,6 +79,6 @@ mod suite_sdks {
     mod encrypted;
     mod outside_readers;
     mod real_input;
-    mod shop;
+    pub(crate) mod shop;
     mod sql_views;
 }

@@ -3,6 +3,7 @@
 mod contract;
 pub(crate) mod deployment;
 mod suite_brokers;
+mod suite_failover;
 mod trace;
 
 use crate::tokens::{new_token, write_tokens};

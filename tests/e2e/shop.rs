@@ -17,13 +17,13 @@ use tests::real_input::ExternalProcess;
 const FAULT_SECONDS: u64 = 45;
 
 /// A shop that closes in an orderly way whatever becomes of the test.
-struct Shop {
+pub(crate) struct Shop {
     running: Option<ExternalProcess>,
     address: SocketAddr,
 }
 
 impl Shop {
-    fn open(process: &OutriggerProcess, dir: &std::path::Path) -> Shop {
+    pub(crate) fn open(process: &OutriggerProcess, dir: &std::path::Path) -> Shop {
         let address = reserve_address().unwrap();
         let mut command = Command::new(repository().join("examples/shop/start.sh"));
         command.args(["--port", &address.port().to_string(), "--orders", "5"]);
@@ -38,7 +38,7 @@ impl Shop {
         Shop { running: Some(ExternalProcess::start("shop", command, address, dir)), address }
     }
 
-    fn post(&self, path: &str, body: &str) -> Value {
+    pub(crate) fn post(&self, path: &str, body: &str) -> Value {
         let mut connection = HttpConnection::connect(self.address, DEADLINE).unwrap();
         let response = connection.request("POST", path, &[("content-type", "application/json")], body.as_bytes());
         response.unwrap().json().unwrap()
@@ -66,14 +66,14 @@ fn alarmed(process: &OutriggerProcess, name: &str, label: &str) -> BTreeSet<Stri
 }
 
 /// Whether each of `values` is the `field` of a step of the trace.
-fn has_steps(process: &OutriggerProcess, trace_id: &str, field: &str, values: &[&str]) -> bool {
+pub(crate) fn has_steps(process: &OutriggerProcess, trace_id: &str, field: &str, values: &[&str]) -> bool {
     let journey = ask(process, &format!("/api/v1/traces/{trace_id}/journey"));
     let steps = journey["traces"].as_array().unwrap().iter().flat_map(|trace| trace["steps"].as_array().unwrap());
     values.iter().all(|value| steps.clone().any(|step| step[field] == *value))
 }
 
 /// The trace ID of an order that went through all four services.
-fn finished_order(process: &OutriggerProcess) -> Option<String> {
+pub(crate) fn finished_order(process: &OutriggerProcess) -> Option<String> {
     let query = percent_encoded("service:mailer name:\"send mail\"");
     let traces = ask(process, &format!("/api/v1/traces/search?q={query}&since=5m&limit=5"));
     let mut ids = traces["traces"].as_array().unwrap().iter().map(|trace| trace["trace_id"].as_str().unwrap());

@@ -7,26 +7,20 @@ use crate::{ready, stage, suites};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.
 const PEERS: &[(&str, &str)] =
-    &[("cache", "redis"), ("queue", "rabbitmq"), ("metrics", "prometheus"), ("ui", "browser"), ("versus", "sdks")];
+    &[("cache", "redis"), ("broker", "brokers"), ("metrics", "prometheus"), ("ui", "browser"), ("versus", "sdks")];
 
 /// Builds the release binary, then runs one measurement of the crate `bench`.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
     if let Some((_, suite)) = PEERS.iter().find(|(bench, _)| arguments.first().is_some_and(|name| name == bench)) {
         ready::require(suites::named(suite)?.needs)?;
     }
-    let binary = Profile::Release.build_binary()?;
+    let features: &[&str] =
+        if arguments.first().is_some_and(|name| name == "broker") { &["--features", "kafka"] } else { &[] };
+    stage::run(stage::cargo(&["build", "--release", "--locked"]).args(features))?;
     // With `outrigger`, outside crates have the features of the build above and are not compiled again.
-    stage::run(&mut stage::cargo(&[
-        "build",
-        "--release",
-        "--locked",
-        "-p",
-        "outrigger",
-        "-p",
-        "bench",
-        "--bin",
-        "bench",
-    ]))?;
+    let bench = ["build", "--release", "--locked", "-p", "outrigger", "-p", "bench", "--bin", "bench"];
+    stage::run(stage::cargo(&bench).args(features))?;
+    let binary = Profile::Release.binary();
     let mut command = stage::program(&binary.with_file_name("bench").to_string_lossy(), &[]);
     if std::env::var_os("OUTRIGGER_BIN").is_none() {
         command.env("OUTRIGGER_BIN", binary);

@@ -35,7 +35,8 @@ pub(crate) use request::Request;
 use tools::Tools;
 
 /// The largest archive or package that a user has to download. A larger one fails the release.
-const DOWNLOAD_BYTES_MAX: u64 = 20_000_000;
+/// librdkafka and its OpenSSL take about 2.5 MB of this.
+const DOWNLOAD_BYTES_MAX: u64 = 22_500_000;
 const CHECKSUMS: &str = "SHA256SUMS";
 
 /// What every artefact of one run is made from.

@@ -24,17 +24,19 @@ const RANDOM_SEED: &str = "PROPTEST_RNG_SEED";
 /// Where .config/nextest.toml has nextest write its results.
 const NEXTEST_RESULTS: &str = "target/nextest/default/junit.xml";
 
-/// A profile of cargo.
+/// A way to build: a profile of cargo, and features.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Profile {
     Dev,
+    /// Like `Dev`, with the feature `kafka`.
+    DevWithKafka,
     Release,
 }
 
 impl Profile {
     fn name(self) -> &'static str {
         match self {
-            Profile::Dev => "dev",
+            Profile::Dev | Profile::DevWithKafka => "dev",
             Profile::Release => "release",
         }
     }
@@ -42,7 +44,7 @@ impl Profile {
     /// The path of `outrigger` in this profile.
     pub(crate) fn binary(self) -> PathBuf {
         let folder = match self {
-            Profile::Dev => "debug",
+            Profile::Dev | Profile::DevWithKafka => "debug",
             Profile::Release => "release",
         };
         stage::target_folder().join(folder).join("outrigger")
@@ -53,6 +55,9 @@ impl Profile {
         let targets: &[&str] = match self {
             // With the test programs, so that outside crates get the features of tests and are compiled only once.
             Profile::Dev => &["--workspace", "--bin", "outrigger", "--tests"],
+            Profile::DevWithKafka => {
+                &["--workspace", "--bin", "outrigger", "--test", "e2e", "--features", "outrigger/kafka"]
+            }
             Profile::Release => &[],
         };
         stage::run(stage::cargo(&["build", "--locked", "--profile", self.name()]).args(targets))?;

@@ -52,6 +52,8 @@ const ALL_DEV: Selection = Selection {
 /// The end-to-end tests, against the binary of `cargo run --release`.
 const E2E: Selection =
     Selection { programs: &["--workspace", "--test", "e2e"], binary: Some(Profile::Release), ..ALL_DEV };
+/// The end-to-end tests that start brokers. Brokers that start together keep each other from answering in time.
+const E2E_WITH_KAFKA: Selection = Selection { binary: Some(Profile::DevWithKafka), is_alone: true, ..E2E };
 /// The optimised unit tests of the crates that have long proofs or limits. With `outrigger`, outside crates keep the features
 /// of the release build and are not compiled again.
 const OPTIMISED_UNITS: Selection = Selection {
@@ -141,8 +143,13 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "rabbitmq",
-        summary: "the queue-bridge with RabbitMQ and its clients",
-        folders: &["queue-bridge/src/", "tests/real-input/queue/", "base/testkit/src/rabbitmq"],
+        summary: "the queue-bridge's import from RabbitMQ and export to it",
+        folders: &[
+            "queue-bridge/queue-rabbitmq/",
+            "queue-bridge/src/tests/suite_rabbitmq",
+            "tests/real-input/queue/",
+            "base/testkit/src/rabbitmq",
+        ],
         needs: &[MICROMAMBA, PYTHON, RABBITMQ, QUEUE_CLIENTS],
         // Brokers that start together keep each other from answering in time.
         steps: &[Step::Tests(
@@ -153,6 +160,31 @@ pub(crate) const SUITES: &[Suite] = &[
             },
             Tests::OfSuite,
         )],
+    },
+    Suite {
+        name: "brokers",
+        summary: "RabbitMQ and Kafka as backends: the contract, replicas, outages, native and generated clients",
+        folders: &["queue-bridge/", "tests/e2e/queue/", "tests/real-input/queue/", "base/testkit/src/kafka"],
+        needs: &[
+            LINUX,
+            MICROMAMBA,
+            Need::Node,
+            PYTHON,
+            CURL,
+            OPENSSL,
+            JAVA,
+            MAVEN,
+            MAKE,
+            CXX,
+            PKG_CONFIG,
+            OPENSSL_HEADERS,
+            ZLIB_HEADERS,
+            QUEUE_CLIENTS,
+            KAFKA,
+            NATIVE_CLIENTS,
+            SHOP,
+        ],
+        steps: &[Step::Check("clippy", clippy_with_kafka), Step::Tests(E2E_WITH_KAFKA, Tests::OfSuite)],
     },
     Suite {
         name: "sdks",
@@ -306,6 +338,28 @@ pub(crate) const SUITES: &[Suite] = &[
             Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite),
         ],
     },
+    Suite {
+        name: "failover",
+        summary: "40 random faults of replicas, consumers and brokers, on three nodes of RabbitMQ and of Kafka",
+        folders: &["queue-bridge/queue-broker/", "queue-bridge/queue-kafka/", "queue-bridge/queue-rabbitmq/src/broker"],
+        needs: &[
+            LINUX,
+            MICROMAMBA,
+            Need::Node,
+            PYTHON,
+            JAVA,
+            MAVEN,
+            MAKE,
+            CXX,
+            PKG_CONFIG,
+            OPENSSL_HEADERS,
+            ZLIB_HEADERS,
+            QUEUE_CLIENTS,
+            KAFKA,
+            REAL_SENDERS,
+        ],
+        steps: &[Step::Tests(E2E_WITH_KAFKA, Tests::OfSuite)],
+    },
 ];
 
 /// Finds a suite by its name.
@@ -348,8 +402,17 @@ fn format() -> Result<(), Failure> {
 }
 
 fn clippy() -> Result<(), Failure> {
+    clippy_with("suites")
+}
+
+/// Apart from the suite `clippy`, because it compiles librdkafka.
+fn clippy_with_kafka() -> Result<(), Failure> {
+    clippy_with("suites,kafka")
+}
+
+fn clippy_with(features: &str) -> Result<(), Failure> {
     require_component("clippy", "clippy")?;
-    let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--features", "suites"]);
+    let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--features", features]);
     stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
 }
 

@@ -17,9 +17,9 @@ use testkit::{DEADLINE, reserve_address};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Ends with the measurement.
-pub(super) struct HttpSide {
+pub(crate) struct HttpSide {
     process: Child,
-    pub(super) address: SocketAddr,
+    pub(crate) address: SocketAddr,
 }
 
 impl Drop for HttpSide {
@@ -31,7 +31,7 @@ impl Drop for HttpSide {
 
 impl HttpSide {
     /// Starts one with its files in `dir`. `more` are lines below `queue:`, indented by two.
-    pub(super) fn start(dir: &Path, more: &str) -> io::Result<HttpSide> {
+    pub(crate) fn start(dir: &Path, more: &str) -> io::Result<HttpSide> {
         fs::create_dir_all(dir)?;
         let address = reserve_address()?;
         let config = dir.join("outrigger.yaml");
@@ -54,7 +54,7 @@ impl HttpSide {
         Ok(side)
     }
 
-    pub(super) fn process_id(&self) -> u32 {
+    pub(crate) fn process_id(&self) -> u32 {
         self.process.id()
     }
 
@@ -66,7 +66,7 @@ impl HttpSide {
     }
 
     /// Publishes over all connections, one message in each request, and tells how many there were.
-    pub(super) fn publish_for_a_round(&self, begun: Instant) -> io::Result<u64> {
+    fn publish_for_a_round(&self, begun: Instant) -> io::Result<u64> {
         let connect = |_| HttpConnection::connect(self.address, DEADLINE);
         let connections = (0..OUTSTANDING).map(connect).collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {

@@ -79,7 +79,10 @@ pub struct Inflater {
 enum Engine {
     Identity,
     Gzip(Box<Decompress>),
-    Zstd(Box<Decoder<'static>>),
+    Zstd {
+        decoder: Box<Decoder<'static>>,
+        is_in_frame: bool,
+    },
     /// The block, until all of it is there.
     Snappy(Vec<u8>),
     /// The library could not be set up; reported when the first bytes arrive.
@@ -103,7 +106,8 @@ impl Inflater {
             Coding::Identity => Engine::Identity,
             Coding::Gzip => Engine::Gzip(Box::new(Decompress::new_gzip(GZIP_WINDOW_BITS))),
             Coding::Snappy => Engine::Snappy(Vec::new()),
-            Coding::Zstd => zstd_decoder().map_or(Engine::Broken, |decoder| Engine::Zstd(Box::new(decoder))),
+            Coding::Zstd => zstd_decoder()
+                .map_or(Engine::Broken, |decoder| Engine::Zstd { decoder: Box::new(decoder), is_in_frame: false }),
         };
         let is_at_end = coding == Coding::Identity;
         Inflater { limit_bytes, produced_bytes: 0, coding, engine, is_at_end, members: 1 }
@@ -174,7 +178,7 @@ impl Inflater {
                 run_gzip(decoder, input, space, self.is_at_end)
                     .ok_or_else(|| self.broken("the data is damaged or not gzip"))
             }
-            Engine::Zstd(decoder) => run_zstd(decoder, input, space, self.is_at_end)
+            Engine::Zstd { decoder, is_in_frame } => run_zstd(decoder, input, space, is_in_frame)
                 .ok_or_else(|| self.broken("the data is damaged, not zstd, or needs a window over 8 MiB")),
             Engine::Snappy(block) => {
                 block.extend_from_slice(input);
@@ -245,12 +249,18 @@ fn run_gzip(decoder: &mut Decompress, input: &[u8], space: &mut [u8], was_at_end
     Some(Run { consumed, written, is_at_end: status == Status::StreamEnd })
 }
 
-fn run_zstd(decoder: &mut Decoder<'static>, input: &[u8], space: &mut [u8], was_at_end: bool) -> Option<Run> {
-    if input.is_empty() && was_at_end {
-        return Some(Run { consumed: 0, written: 0, is_at_end: true });
+fn run_zstd(decoder: &mut Decoder<'static>, input: &[u8], space: &mut [u8], is_in_frame: &mut bool) -> Option<Run> {
+    if !*is_in_frame {
+        // The first byte of a frame, or of a skippable one (RFC 8878). The library also reads the formats before zstd 0.8.
+        match input.first() {
+            None => return Some(Run { consumed: 0, written: 0, is_at_end: true }),
+            Some(0x28 | 0x50..=0x5f) => {}
+            Some(_) => return None,
+        }
     }
     let status = decoder.run_on_buffers(input, space).ok()?;
-    Some(Run { consumed: status.bytes_read, written: status.bytes_written, is_at_end: status.remaining == 0 })
+    *is_in_frame = status.remaining > 0;
+    Some(Run { consumed: status.bytes_read, written: status.bytes_written, is_at_end: !*is_in_frame })
 }
 
 #[cfg(test)]

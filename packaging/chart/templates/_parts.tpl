@@ -9,6 +9,22 @@
 {{- if .Values.image.digest }}@{{ .Values.image.digest }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end }}
 
+{{/* Not empty if a broker holds the queue's messages. */}}
+{{- define "outrigger.hasBroker" -}}
+{{- $queue := .Values.queue }}
+{{- if and $queue.enabled (or $queue.backend.url $queue.backend.existingSecret (dig "config" "queue" "backend" "url" "" $queue)) }}true{{ end }}
+{{- end }}
+
+{{/* The number of queue-bridges. */}}
+{{- define "outrigger.queueReplicas" -}}
+{{ .Values.queue.replicas | default (include "outrigger.isQueueStateless" . | empty | ternary 1 2) }}
+{{- end }}
+
+{{/* Not empty if the queue-bridge needs no volume. */}}
+{{- define "outrigger.isQueueStateless" -}}
+{{- if not (dig "config" "queue" "backend" "spool" false .Values.queue) }}{{ include "outrigger.hasBroker" . }}{{ end }}
+{{- end }}
+
 {{/* The configuration file. It keeps its comments unless something is merged into it. */}}
 {{- define "outrigger.config" -}}
 {{- $text := tpl (.root.Files.Get (printf "config/%s.yaml" .name)) .root }}
@@ -24,6 +40,18 @@ spec:
   # The drain on SIGTERM has its own deadline, which is shorter.
   terminationGracePeriodSeconds: 60
   {{- include "outrigger.placement" . | nindent 2 }}
+{{- end }}
+
+{{/* Puts the pods of a service on different nodes, if possible. */}}
+{{- define "outrigger.spread" -}}
+affinity:
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: {{ . }} }
 {{- end }}
 
 {{/* Where a pod runs, and as whom. */}}
@@ -54,6 +82,14 @@ securityContext:
 env:
   {{- if $isInBucket }}
   - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: {{ $bucket.existingSecret }}, key: BUCKET_URL } } }
+  {{- end }}
+  {{- if and (eq .name "queue-bridge") (include "outrigger.hasBroker" .root) }}
+  {{- if .own.backend.existingSecret }}
+  - { name: QUEUE_BACKEND_URL, valueFrom: { secretKeyRef: { name: {{ .own.backend.existingSecret }}, key: QUEUE_BACKEND_URL } } }
+  {{- else if .own.backend.url }}
+  - { name: QUEUE_BACKEND_URL, value: {{ toJson .own.backend.url }} }
+  {{- end }}
+  - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
   {{- end }}
   - { name: OUTRIGGER_CONFIG, value: /etc/outrigger/{{ .name }}.yaml }
   {{- range .own.env }}

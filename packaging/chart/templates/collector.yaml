@@ -15,14 +15,7 @@ spec:
   template:
     {{- include "outrigger.pod" $service | nindent 4 }}
       {{- if $bucket.enabled }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: { app.kubernetes.io/name: collector }
+      {{- include "outrigger.spread" "collector" | nindent 6 }}
       {{- end }}
       containers:
         - name: collector

@@ -1,12 +1,16 @@
-{{- if .Values.bucket.enabled -}}
-# Draining nodes stops one collector at a time.
+{{- $hasReplicas := and .Values.queue.enabled (gt (include "outrigger.queueReplicas" . | int) 1) }}
+{{- range $name, $isWanted := dict "collector" .Values.bucket.enabled "queue-bridge" $hasReplicas }}
+{{- if $isWanted }}
+---
+# Draining nodes stops one {{ $name }} at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: collector
-  labels: { app.kubernetes.io/name: collector, app.kubernetes.io/part-of: outrigger }
+  name: {{ $name }}
+  labels: {{ include "outrigger.labels" $name }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: { app.kubernetes.io/name: collector }
+    matchLabels: { app.kubernetes.io/name: {{ $name }} }
+{{- end }}
 {{- end }}

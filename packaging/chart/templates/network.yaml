@@ -30,5 +30,11 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from: [{ namespaceSelector: {} }]
+      {{- if include "outrigger.hasBroker" . }}
+      ports: [{ port: redis, protocol: TCP }, { port: http, protocol: TCP }]
+    # Only the queue-bridge's replicas may call each other.
+    - from: [{ podSelector: { matchLabels: { app.kubernetes.io/name: queue-bridge } } }]
+      ports: [{ port: replicas, protocol: TCP }]
+      {{- end }}
 {{- end }}
 {{- end }}

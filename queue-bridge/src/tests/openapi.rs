@@ -3,7 +3,7 @@
 use super::harness::Harness;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use testkit::openapi::{errors, resolved};
+use testkit::openapi::{errors, naming_errors, resolved};
 
 const TOPIC: &str = "/api/v1/queue/topics/{topic}";
 const SUBSCRIPTION: &str = "/api/v1/queue/topics/{topic}/subscriptions/{subscription}";
@@ -61,6 +61,7 @@ fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body:
 fn every_operation_responds_as_documented() {
     let bridge = Harness::new();
     let document = bridge.request("GET", "/api/v1/openapi.json", &[], &[]).json().unwrap();
+    assert_eq!(naming_errors(&document), [""; 0]);
     let mut untried = BTreeSet::new();
     for (path, operations) in document["paths"].as_object().unwrap() {
         untried.extend(operations.as_object().unwrap().keys().map(|method| format!("{method} {path}")));

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -80,7 +79,7 @@ impl Cluster {
 /// A queue-bridge with a new, empty directory; killed when it is dropped.
 pub(crate) struct Replica {
     pub(crate) process: ExternalProcess,
-    dir: TempDir,
+    _dir: TempDir,
 }
 
 impl Replica {
@@ -100,15 +99,11 @@ impl Replica {
         fs::write(dir.path().join("outrigger.yaml"), config.to_string()).unwrap();
         let mut command = Command::new(binary_path());
         command.args(["queue-bridge", "--config", "outrigger.yaml"]).current_dir(dir.path());
-        Replica { process: ExternalProcess::start("queue-bridge", command, address, dir.path()), dir }
+        Replica { process: ExternalProcess::start("queue-bridge", command, address, dir.path()), _dir: dir }
     }
 
     pub(crate) fn address(&self) -> SocketAddr {
         self.process.address
-    }
-
-    pub(crate) fn dir(&self) -> &Path {
-        self.dir.path()
     }
 
     pub(crate) fn wait_until_ready(&self) {

@@ -1,5 +1,12 @@
 //! The queue-bridge on a real RabbitMQ and a real Kafka.
 
+mod generated;
+mod native;
+mod outages;
+mod replicas;
+mod security;
+mod shop;
+
 use super::contract::CONTRACT;
 use super::deployment::{Backend, Cluster, run_cases, start_replicas};
 

@@ -142,7 +142,7 @@ def check(cluster):
     for folder in folders:
         cluster.kubectl("diff", "--kustomize", folder)
     check_new_token(cluster, folders[0])
-    check_bucket(cluster, folders[0])
+    check_components(cluster, folders[0])
 
 
 def check_new_token(cluster, root):
@@ -157,17 +157,25 @@ def check_new_token(cluster, root):
     assert base64.b64decode(list_objects(cluster, "secrets")["Secret", "outrigger", "outrigger-tokens"]["data"]["tokens.yaml"]) == b"more"
 
 
-def check_bucket(cluster, root):
-    """Changes the running collector to three with a bucket, as docs/operations/kubernetes.md says."""
+def check_components(cluster, root):
+    """Changes to three collectors with a bucket and two queue-bridges with a broker, as docs/operations/kubernetes.md says."""
     kustomization = root / "kustomization.yaml"
     kustomization.write_text(kustomization.read_text().replace("# components:", "components:"))
     cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-bucket", "--from-literal=BUCKET_URL=s3://test")
+    cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-broker", "--from-literal=QUEUE_BACKEND_URL=amqp://test")
     cluster.kubectl("apply", "--validate=strict", "--kustomize", root)
-    objects = list_objects(cluster, "statefulsets,services,configmaps,secrets")
+    objects = list_objects(cluster, "statefulsets,deployments,networkpolicies,services,configmaps,secrets")
     collector = objects["StatefulSet", "outrigger", "collector"]
     assert collector["spec"]["replicas"] == 3 and "--bucket" in collector["spec"]["template"]["spec"]["containers"][0]["args"], collector
     assert objects["Service", "outrigger", "collector"]["spec"]["sessionAffinity"] == "ClientIP"
     check_pod(cluster, collector, objects)
+    bridge = objects["Deployment", "outrigger", "queue-bridge"]
+    volumes = {volume["name"]: volume for volume in bridge["spec"]["template"]["spec"]["volumes"]}
+    assert bridge["spec"]["replicas"] == 2 and bridge["spec"]["strategy"]["type"] == "RollingUpdate" and "emptyDir" in volumes["data"], bridge
+    assert "QUEUE_BACKEND_URL" in objects["ConfigMap", "outrigger", volumes["config"]["configMap"]["name"]]["data"]["queue-bridge.yaml"]
+    assert [len(rule["ports"]) for rule in objects["NetworkPolicy", "outrigger", "bridges"]["spec"]["ingress"]] == [2, 1]
+    assert "PersistentVolumeClaim" not in cluster.kubectl("kustomize", root)
+    check_pod(cluster, bridge, objects)
     cluster.kubectl("diff", "--kustomize", root)
 
 
@@ -183,6 +191,12 @@ def run_job(cluster, job, outrigger):
     for file, text in objects["ConfigMap", namespace, config_map]["data"].items():
         (folder / file).write_text(text.replace("/run/secrets", str(folder)))
     environment = {key: value.replace("/etc/outrigger", str(folder)) for key, value in variables(container).items()}
+    for variable in container["env"]:
+        source = variable.get("valueFrom", {})
+        if secret := source.get("secretKeyRef"):
+            environment[variable["name"]] = base64.b64decode(objects["Secret", namespace, secret["name"]]["data"][secret["key"]])
+        elif source.get("fieldRef", {}).get("fieldPath") == "status.podIP":
+            environment[variable["name"]] = "192.0.2.7"
     has_passed = subprocess.run([outrigger, *container["args"]], env=environment, capture_output=True).returncode == 0
     now, kinds = job["metadata"]["creationTimestamp"], ["SuccessCriteriaMet", "Complete"] if has_passed else ["FailureTarget", "Failed"]
     status = {"startTime": now, "completionTime": now if has_passed else None, "conditions": [{"type": kind, "status": "True"} for kind in kinds]}
@@ -210,6 +224,7 @@ def check_chart(cluster, program, outrigger):
         kubectl("create", "serviceaccount", account)
     for secret in ["outrigger-bucket", "our-bucket"]:
         kubectl("create", "secret", "generic", secret, "--from-literal=BUCKET_URL=s3://test")
+    kubectl("create", "secret", "generic", "our-broker", "--from-literal=QUEUE_BACKEND_URL=amqp://test")
     release = ["outrigger", CHART, "--namespace=charted"]
     same_storage = "--set=collector.storage.size=1Ti,collector.storage.className=fast,queue.storage.size=5Gi"
     helm("install", *release, "--set=image.repository=registry.example/outrigger,bucket.enabled=true", same_storage)

@@ -16,6 +16,8 @@ cache:
   config: { cache: { durable_databases: [1] } }
   env: [{ name: TZ, value: UTC }]
 queue:
+  backend: { existingSecret: our-broker }
+  replicas: 3
   storage: { size: 5Gi }
   config: { queue: { webhooks: { allow_private: true } } }
   env: [{ name: TZ, value: UTC }]

@@ -20,6 +20,12 @@ const GLIBC_LIBRARIES: &[&str] =
 const KEPT_VARIABLES: &[&str] = &["HOME", "TMPDIR", "RUSTUP_HOME", "CARGO_BUILD_JOBS", "CARGO_TERM_"];
 /// Makes the order of Lua's objects independent of the file system.
 pub(super) const ZIG_WRAPPER: &str = "packaging/zig.sh";
+/// Gives Zig to librdkafka's build.
+pub(super) const CC_WRAPPER: &str = "packaging/cc.sh";
+/// Keeps local paths and unused code out of OpenSSL.
+const OPENSSL_WRAPPER: &str = "packaging/openssl.sh";
+/// The features of the package `outrigger` in a release.
+pub(super) const FEATURES: &str = "kafka-static";
 /// Each shell with the usual name of its completion file.
 pub(super) const COMPLETIONS: [(&str, &str); 3] =
     [("bash", "outrigger.bash"), ("zsh", "_outrigger"), ("fish", "outrigger.fish")];
@@ -55,8 +61,8 @@ pub(super) fn build(release: &Release<'_>, architecture: &Architecture) -> Resul
     let path = format!("{}/bin:{}", toolchain.display(), std::env::var("PATH").unwrap_or_default());
 
     let mut build = files::program(&zig.join("bin/cargo-zigbuild"));
-    build.args(["zigbuild", "--frozen", "--profile", "dist", "--package", "outrigger", "--target"]);
-    build.arg(format!("{target}.{OLDEST_GLIBC}")).current_dir(&checkout.folder).env_clear();
+    build.args(["zigbuild", "--frozen", "--profile", "dist", "--package", "outrigger", "--features", FEATURES]);
+    build.args(["--target", &format!("{target}.{OLDEST_GLIBC}")]).current_dir(&checkout.folder).env_clear();
     build.envs(std::env::vars_os().filter(|(name, _)| {
         name.to_str().is_some_and(|name| KEPT_VARIABLES.iter().any(|kept| name.starts_with(kept)))
     }));
@@ -69,7 +75,11 @@ pub(super) fn build(release: &Release<'_>, architecture: &Architecture) -> Resul
     build.envs(
         ["CARGO_ZIGBUILD_CACHE_DIR", "ZIG_GLOBAL_CACHE_DIR", "ZIG_LOCAL_CACHE_DIR"].map(|name| (name, &zig_cache)),
     );
-    // mimalloc holds __DATE__ and __TIME__. The commit's time would be wrong here: cargo does not watch this variable,
+    build.envs(["CC", "CXX"].map(|name| (name, crate::repository().join(CC_WRAPPER))));
+    build.env("OPENSSL_SRC_PERL", crate::repository().join(OPENSSL_WRAPPER));
+    // librdkafka must not find this machine's libraries. Its debug symbols would only be stripped.
+    build.env("PKG_CONFIG", "false").env("MKL_NO_DEBUG_SYMBOLS", "y");
+    // mimalloc and OpenSSL embed the time. The commit's time would be wrong here: cargo does not watch this variable,
     // and would keep the objects of an earlier commit.
     build.env("SOURCE_DATE_EPOCH", "0");
     build.env("OUTRIGGER_VERSION", release.version);

@@ -1,7 +1,7 @@
 //! Lists the outside code in the binary, for the licence notices and for the list of contents.
 //!
-//! That is the crates that are linked, without macros, build scripts and tests; the Lua that a build script compiles;
-//! and the packages that are bundled into the page.
+//! That is the crates that are linked, without macros, build scripts and tests; the Lua and OpenSSL that build scripts
+//! compile; and the packages that are bundled into the page.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,14 @@ use super::{Release, binary, files};
 use crate::failure::Failure;
 
 /// Cargo treats these as tools of the build, but their C code is linked. Each comes with the crate that builds it.
-const BUILT_IN: &[(&str, &str)] = &[("lua-src", "mlua-sys")];
+const BUILT_IN: &[(&str, &str)] = &[("lua-src", "mlua-sys"), ("openssl-src", "openssl-sys")];
+/// C libraries that scanners know only by their own names: the crate that holds each, its name, and its licence. That of
+/// librdkafka includes the code that it bundles, such as LZ4, Snappy, cJSON and nanopb.
+const C_LIBRARIES: &[(&str, &str, &str)] = &[
+    ("libz-sys", "zlib", "Zlib"),
+    ("openssl-src", "openssl", "Apache-2.0"),
+    ("rdkafka-sys", "librdkafka", "BSD-2-Clause AND BSD-3-Clause AND MIT AND Zlib AND Apache-2.0"),
+];
 /// The page's bundler writes the licences of its packages here.
 pub(super) const PAGE_LICENCES: &str = "collector/web/ui/dist/licences.md";
 
@@ -34,6 +41,7 @@ pub(super) struct Crate {
 /// All outside code of one binary.
 pub(super) struct Libraries {
     pub(super) crates: Vec<Crate>,
+    pub(super) c_libraries: Vec<Package>,
     pub(super) page: Vec<Package>,
 }
 
@@ -43,6 +51,7 @@ pub(super) fn list(release: &Release<'_>, architecture: &Architecture) -> Result
     let tree = |edges: &str| {
         let mut cargo = binary::cargo(release, architecture)?;
         cargo.args(["tree", "--locked", "--package", "outrigger", "--prefix", "none", "--format", "{p}|{l}"]);
+        cargo.args(["--features", binary::FEATURES]);
         Ok(parse_tree(&files::output(cargo.args(["--edges", edges, "--target", &architecture.rust_target()]))?))
     };
     files::output(binary::cargo(release, architecture)?.args(["fetch", "--locked"]))?;
@@ -69,7 +78,26 @@ pub(super) fn list(release: &Release<'_>, architecture: &Architecture) -> Result
         }
         crates.push(Crate { package, checksum, folder });
     }
-    Ok(Libraries { crates, page: parse_page(&files::read(&checkout.folder.join(PAGE_LICENCES))?) })
+    let page = parse_page(&files::read(&checkout.folder.join(PAGE_LICENCES))?);
+    Ok(Libraries { c_libraries: c_libraries(&crates)?, crates, page })
+}
+
+/// Lists the [`C_LIBRARIES`]. A crate's version ends in that of its library, but zlib's is only in its header.
+pub(super) fn c_libraries(crates: &[Crate]) -> Result<Vec<Package>, Failure> {
+    let version_in = |holder: &Crate| {
+        if let Some((_, version)) = holder.package.version.split_once('+') {
+            return Some(version.to_string());
+        }
+        let header = files::read(&holder.folder.join("src/zlib/zlib.h")).ok()?;
+        Some(header.split_once("#define ZLIB_VERSION \"")?.1.split_once('"')?.0.to_string())
+    };
+    let library = |&(holder, name, licence): &(&str, &str, &str)| {
+        let version = crates.iter().find(|one| one.package.name == holder).and_then(version_in);
+        let version =
+            version.ok_or_else(|| Failure::Refused(format!("cannot find the version of {name} in {holder}")))?;
+        Ok(Package { name: name.to_string(), version, licence: licence.to_string() })
+    };
+    C_LIBRARIES.iter().map(library).collect()
 }
 
 /// Reads lines of `cargo tree --format '{p}|{l}'`, without repeats and without our own crates.

@@ -15,6 +15,7 @@ use crate::failure::Failure;
 const HEADER: &str = "# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.\n";
 const SERVICES: [&str; 3] = ["collector", "cache-proxy", "queue-bridge"];
 const BUCKET: &str = "bucket.enabled=true";
+const BROKER: &str = "queue.backend.existingSecret=outrigger-broker";
 const PATCH_COMMENT: &str =
     "# Changes to ../collector.yaml. The name of a pod is the name of its collector in the bucket.\n";
 
@@ -34,7 +35,7 @@ pub(super) fn generate(helm: &Path) -> Result<Vec<(String, String)>, Failure> {
         command.args(["template", "outrigger", chart::FOLDER, "--set", "image.repository=outrigger"]);
         files::output(command.args(values.iter().flat_map(|value| ["--set", value])))
     };
-    let (plain, bucket) = (render(&[])?, render(&[BUCKET])?);
+    let (plain, bucket, broker) = (render(&[])?, render(&[BUCKET])?, render(&[BROKER])?);
     let mut generated = Vec::new();
     let mut add =
         |name: &str, text: &str| generated.push((format!("kubernetes/{name}.yaml"), format!("{HEADER}{text}")));
@@ -49,6 +50,16 @@ pub(super) fn generate(helm: &Path) -> Result<Vec<(String, String)>, Failure> {
     let patches: Vec<String> = before.iter().zip(&after).map(|(before, after)| patch(before, after)).collect();
     add("bucket/collector", &format!("{PATCH_COMMENT}{}", patches.join("---\n")));
     add("bucket/disruptions", &documents(&bucket, "disruptions").concat());
+    let changes = |template: &str, mark: &str| {
+        let [before, after] = [&plain, &broker].map(|rendered| {
+            documents(rendered, template).into_iter().find(|document| document.contains(mark)).unwrap_or_default()
+        });
+        patch(&before, &after)
+    };
+    add("broker/queue-bridge", &changes("queue-bridge", "\nkind: Deployment\n"));
+    add("broker/network", &changes("network", "\n  name: bridges\n"));
+    add("broker/disruptions", &documents(&broker, "disruptions").concat());
+    add("broker/config/queue-bridge", &block(&documents(&broker, "config").concat(), "  queue-bridge.yaml: |"));
     Ok(generated)
 }
 

@@ -16,7 +16,7 @@ const GUIDE_FILES: &[&str] = &["docker-compose.yml", "CONTRIBUTING.md"];
 /// File names of licences start like this, in any case.
 const LICENCE_NAMES: &[&str] = &["license", "licence", "copying", "copyright", "notice", "unlicense"];
 /// Folders of a crate that are not compiled.
-const UNUSED_FOLDERS: &[&str] = &["tests", "benches", "examples", "contrib", "docs"];
+const UNUSED_FOLDERS: &[&str] = &["tests", "benches", "examples", "contrib", "docs", "debian", "packaging", "perl"];
 const RULE: &str =
     "----------------------------------------------------------------------------------------------------";
 

@@ -20,7 +20,8 @@ pub(super) fn write(release: &Release<'_>, program: &Program, libraries: &Librar
     ];
     let crates = libraries.crates.iter().map(|one| ("cargo", &one.package, Some(one.checksum.as_str())));
     let page = libraries.page.iter().map(|package| ("npm", package, None));
-    let all: Vec<_> = crates.chain(page).chain(runtimes.iter().map(|package| ("generic", package, None))).collect();
+    let others = libraries.c_libraries.iter().chain(&runtimes).map(|package| ("generic", package, None));
+    let all: Vec<_> = crates.chain(page).chain(others).collect();
     let components = all.iter().map(|(origin, package, checksum)| component("library", origin, package, *checksum));
     let components = components.collect::<Vec<_>>().join(",\n    ");
     let references = all.iter().map(|(origin, package, _)| quoted(&purl(origin, package)));

@@ -43,6 +43,7 @@ fn the_released_image_starts_like_that_of_the_dockerfile() {
         format!("\nENV OUTRIGGER_CONFIG={}\n", image::CONFIG_FILE),
         format!("\nWORKDIR {0}\nVOLUME {0}\n", image::DATA_FOLDER),
         format!("\nEXPOSE {ports}\n"),
+        format!(" --features {}\n", binary::FEATURES),
     ] {
         assert!(file("Dockerfile").contains(&line), "{line}");
     }
@@ -83,6 +84,22 @@ fn the_contents_name_each_outside_package_once_with_its_checksum() {
     assert_eq!(checksums, [None, Some("ff".to_string())]);
     let page = contents::parse_page(&file(contents::PAGE_LICENCES));
     assert!(page.iter().any(|package| sbom::purl("npm", package).starts_with("pkg:npm/%40codemirror/view@")));
+}
+
+#[test]
+fn the_contents_name_the_c_libraries_of_kafka_with_their_own_versions() {
+    let scratch = Scratch::with("c", &[("src/zlib/zlib.h", "#define ZLIB_VERSION \"1.3.1\"\n")]);
+    let crates = [("libz-sys", "1.1.0"), ("openssl-src", "300.5.0+3.5.0"), ("rdkafka-sys", "4.9.0+2.10.0")].map(
+        |(name, version)| Crate {
+            package: package(name, version, "MIT"),
+            checksum: String::new(),
+            folder: scratch.0.clone(),
+        },
+    );
+    let listed = contents::c_libraries(&crates).unwrap();
+    let purls: Vec<String> = listed.iter().map(|package| sbom::purl("generic", package)).collect();
+    assert_eq!(purls, ["pkg:generic/zlib@1.3.1", "pkg:generic/openssl@3.5.0", "pkg:generic/librdkafka@2.10.0"]);
+    assert!(contents::c_libraries(&crates[..2]).unwrap_err().to_string().contains("librdkafka"));
 }
 
 #[test]
@@ -168,6 +185,15 @@ mod suite_packaging {
             ar(&["s", archive]);
             assert_eq!(ar(&["t", archive]), order);
         }
+    }
+
+    #[test]
+    fn librdkafka_gets_the_compiler_of_the_target() {
+        let mut wrapper = files::program(&crate::repository().join(binary::CC_WRAPPER));
+        wrapper.env("TARGET", "aarch64-unknown-linux-gnu").env("CC_aarch64_unknown_linux_gnu", "echo");
+        let printed = files::output(wrapper.arg("a.c")).unwrap();
+        let macro_flag = printed.strip_suffix(" a.c\n").unwrap();
+        assert!(file("Dockerfile").contains(&format!(" CFLAGS={macro_flag} ")), "{printed}");
     }
 
     #[test]

@@ -23,6 +23,11 @@ pub(super) const GIT: Need = System("git", "command -v git");
 pub(super) const OPENSSL: Need = System("openssl", "command -v openssl");
 pub(super) const JAVA: Need = System("default-jdk-headless", "command -v javac");
 pub(super) const MAVEN: Need = System("maven", "command -v mvn");
+pub(super) const MAKE: Need = System("make", "command -v make");
+pub(super) const CXX: Need = System("g++", "command -v g++");
+pub(super) const OPENSSL_HEADERS: Need = System("libssl-dev", "test -e /usr/include/openssl/ssl.h");
+pub(super) const ZLIB_HEADERS: Need = System("zlib1g-dev", "test -e /usr/include/zlib.h");
+pub(super) const PKG_CONFIG: Need = System("pkg-config", "command -v pkg-config");
 pub(super) const SIDEKIQ: Need = System("ruby-sidekiq", "command -v sidekiq");
 pub(super) const COMPOSE: Need = System("docker-compose", "command -v docker-compose");
 pub(super) const CHROMIUM: Need = System("chromium", "command -v chromium");
@@ -55,5 +60,10 @@ pub(super) const CACHE_CLIENTS: Need =
     Script("tests/real-input/cache/prepare.sh", "Valkey, Redis 8, and clients for Python and Node");
 pub(super) const QUEUE_CLIENTS: Need =
     Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4, and clients for Python");
+pub(super) const KAFKA: Need = Script("tests/real-input/queue/kafka/prepare.sh", "Kafka");
+pub(super) const NATIVE_CLIENTS: Need = Script(
+    "tests/real-input/queue/clients/prepare.sh",
+    "Spring Cloud Stream, confluent-kafka, and generators of clients",
+);
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");

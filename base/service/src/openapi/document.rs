@@ -7,7 +7,7 @@ use super::JSON;
 use super::operation::{Content, Example, Operation, SchemaFn};
 use crate::Access;
 use schemars::generate::SchemaSettings;
-use schemars::transform::RecursiveTransform;
+use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -159,7 +159,9 @@ fn parameter(location: &str, name: &str, mut schema: Value) -> Value {
 }
 
 fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
-    let mut out = json!({ "schema": (content.schema)(generator) });
+    let mut schema = (content.schema)(generator);
+    RecursiveTransform(properties_as_objects).transform(&mut schema);
+    let mut out = json!({ "schema": schema });
     as_object(&mut out["schema"]);
     for Example { name, target, body, answer } in &content.examples {
         let value = if content.media_type == JSON { parse_example(answer) } else { json!(answer) };
@@ -185,6 +187,7 @@ fn properties_as_objects(schema: &mut Schema) {
         .into_iter()
         .flat_map(Map::values_mut)
         .for_each(as_object);
+    schema.get_mut("items").into_iter().for_each(as_object);
 }
 
 fn parse_example(text: &str) -> Value {

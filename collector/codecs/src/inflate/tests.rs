@@ -81,6 +81,13 @@ fn what_stood_in_the_buffer_stays() {
 }
 
 #[test]
+fn a_frame_of_an_obsolete_zstd_format_is_invalid() {
+    let empty_of_version_5 = [0x25, 0xb5, 0x2f, 0xfd, 0, 0xc0, 0, 0];
+    check_invalid(Coding::Zstd, &empty_of_version_5);
+    check_invalid(Coding::Zstd, &[&zstd::encode_all(&b"line"[..], 3).unwrap()[..], &empty_of_version_5].concat());
+}
+
+#[test]
 fn a_zstd_frame_with_a_huge_window_is_invalid() {
     let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), 1).unwrap();
     encoder.window_log(27).unwrap();

@@ -115,7 +115,9 @@ impl BrokerBackend {
                 // A broker that is out of memory takes no writes, and needs consumers all the more.
                 Err(_) if marked.is_err() && !fresh.subscriptions.is_empty() && !self.has_started() => break,
                 Err(_) => {
-                    return Err(marked.err().unwrap_or_else(|| self.kind().unavailable("the catalogue cannot be read")));
+                    return Err(marked
+                        .err()
+                        .unwrap_or_else(|| self.kind().unavailable("the catalogue cannot be read")));
                 }
             }
         }

@@ -1,1 +1,27 @@
+#![allow(clippy::unwrap_used)]
 
+use super::*;
+
+/// Records as version 0.1.0 writes them. A broker keeps them for ever.
+const RECORDS: [&str; 5] = [
+    r#"{"nonce":1,"type":"topic","tenant":"shop","topic":"orders","created_at":5,"generation":0}"#,
+    r#"{"nonce":2,"type":"subscription","tenant":"shop","topic":"orders","subscription":"billing","created_at":6,"generation":1,"takes_backlog":true,"settings":{"filter":{"not":{"any":[{"exact":["type","a"]}]}},"max_attempts":3,"lease_ms":30000,"backoff_min_ms":1000,"backoff_max_ms":600000,"note":""}}"#,
+    r#"{"nonce":3,"type":"subscription_deleted","name":"_shop.orders.audit","generation":4}"#,
+    r#"{"nonce":4,"type":"delay_step","seconds":16}"#,
+    r#"{"nonce":18446744073709551615,"type":"marker"}"#,
+];
+
+#[test]
+fn stored_records_are_read_and_written_alike() {
+    let mut catalogue = Catalogue::default();
+    for text in RECORDS {
+        let record: Record = serde_json::from_str(text).unwrap();
+        assert_eq!(serde_json::to_string(&record).unwrap(), text);
+        catalogue.apply(record.change).unwrap();
+    }
+    let billing = catalogue.subscriptions_of("_shop.orders").next().unwrap();
+    assert_eq!(serde_json::to_string(&Record { nonce: 2, change: billing.to_change() }).unwrap(), RECORDS[1]);
+    let audit = Destination::Queue("_shop.orders.audit".to_owned());
+    assert_eq!((catalogue.generation_of(&audit), catalogue.next_generation(&audit)), (None, 5));
+    assert_eq!(catalogue.subscriptions_of("_shop").count(), 0);
+}

@@ -1,1 +1,113 @@
+#![allow(clippy::unwrap_used)]
 
+use super::*;
+use queue_engine::{Filter, NewMessage};
+
+const REQUEST: PullRequest = PullRequest { messages_max: 100, bytes_max: u64::MAX, lease: None };
+
+fn at(seconds: u64) -> Now {
+    let steady = Duration::from_secs(seconds);
+    Now { wall: Timestamp::from_seconds(1_800_000_000).saturating_add(steady), steady }
+}
+
+/// A window with a message for each key, with the tags 1, 2, … and the ids "1", "2", ….
+fn window_of(keys: &[Option<&str>]) -> Window {
+    let queue = Queue {
+        name: "orders.billing".to_owned(),
+        topic: Some("orders".to_owned()),
+        takes_backlog: false,
+        generation: 0,
+    };
+    let mut window = Window::new(7, queue, SubscriptionSettings { attempts_max: 2, ..SubscriptionSettings::default() });
+    keys.iter().zip(1..).for_each(|(key, tag)| add(&mut window, tag, *key, Envelope::default()));
+    window
+}
+
+fn add(window: &mut Window, tag: u64, key: Option<&str>, envelope: Envelope) {
+    let message = NewMessage {
+        id: tag.to_string(),
+        is_id_idempotent: false,
+        ordering_key: key.map(str::to_owned),
+        content_type: String::new(),
+        headers: Vec::new(),
+        payload: Vec::new().into(),
+        not_before: None,
+        expires_at: None,
+    };
+    window.add(tag, Message::of_broker(message, tag, at(0).wall), envelope, at(0));
+}
+
+#[track_caller]
+fn pull(window: &mut Window, seconds: u64, wanted: &[&str]) -> Vec<Receipt> {
+    let deliveries = window.pull(REQUEST, at(seconds));
+    assert_eq!(Vec::from_iter(deliveries.iter().map(|delivery| delivery.message.id())), wanted);
+    deliveries.iter().map(|delivery| delivery.receipt).collect()
+}
+
+fn nack(seconds: u64) -> Action {
+    Action::Nack { delay: Some(Duration::from_secs(seconds)), error: "failed".to_owned() }
+}
+
+#[test]
+fn a_retry_is_acknowledged_only_after_its_copy_is_confirmed() {
+    let mut window = window_of(&[None]);
+    let receipt = pull(&mut window, 0, &["1"])[0];
+    assert_eq!(window.settle(receipt, nack(60), at(1)), Some(1));
+    let parcel = window.take_parcels(at(1)).remove(0);
+    assert_eq!(parcel.destination, Destination::Queue("orders.billing".to_owned()));
+    assert_eq!((parcel.envelope.attempts, parcel.envelope.deliver_at), (1, Some(at(61).wall)));
+    window.moved(1, false, at(1));
+    assert!(window.take_acks().is_empty() && window.take_parcels(at(1)).is_empty());
+    pull(&mut window, 100, &[]);
+    assert_eq!(window.take_parcels(at(100)).len(), 1);
+    window.moved(1, true, at(100));
+    assert_eq!((window.take_acks(), window.len(), window.bytes()), (vec![1], 0, 0));
+}
+
+#[test]
+fn a_key_is_held_through_its_pause_and_until_its_dead_letter_is_confirmed() {
+    let mut window = window_of(&[Some("a"), Some("a"), Some("b")]);
+    let receipts = pull(&mut window, 0, &["1", "3"]);
+    window.settle(receipts[0], nack(5), at(0));
+    assert!(window.take_parcels(at(9)).is_empty() && !window.is_untouched());
+    pull(&mut window, 4, &[]);
+    let last = pull(&mut window, 5, &["1"])[0];
+    window.settle(last, nack(5), at(5));
+    assert_eq!(window.take_parcels(at(5))[0].envelope.dead, Some((DeadReason::AttemptsUsed, at(5).wall)));
+    pull(&mut window, 6, &[]);
+    window.moved(1, true, at(6));
+    pull(&mut window, 6, &["2"]);
+}
+
+#[test]
+fn a_receipt_counts_until_its_message_is_delivered_again_and_only_in_its_session() {
+    let mut window = window_of(&[None, None]);
+    let receipts = pull(&mut window, 0, &["1", "2"]);
+    assert_eq!(window.settle(Receipt::of_session(8, 1, 1), Action::Ack, at(1)), None);
+    window.expire(at(31));
+    assert_eq!(window.settle(receipts[0], Action::Ack, at(31)), Some(1));
+    pull(&mut window, 31, &["2"]);
+    assert_eq!(window.settle(receipts[1], Action::Ack, at(31)), None);
+    assert_eq!(window.take_acks(), [1]);
+}
+
+#[test]
+fn expired_and_filtered_messages_are_acknowledged_and_free_their_key() {
+    let mut window = window_of(&[]);
+    window.settings.filter = Some(Filter::Not(Box::new(Filter::Exact("id".to_owned(), "2".to_owned()))));
+    let expiring = Envelope { expires_at: Some(at(10).wall), ..Envelope::default() };
+    for (tag, envelope) in [(1, expiring.clone()), (2, Envelope::default()), (3, expiring), (4, Envelope::default())] {
+        add(&mut window, tag, Some("a"), envelope);
+    }
+    window.expire(at(10));
+    assert_eq!((window.take_acks(), window.counts.expired), (vec![2, 1, 3], 2));
+    pull(&mut window, 10, &["4"]);
+}
+
+#[test]
+fn a_native_publisher_cannot_send_a_message_to_another_queue_by_its_headers() {
+    let mut window = window_of(&[]);
+    let delayed = Some((Destination::Queue("_bank.orders.billing".to_owned()), at(0).wall));
+    add(&mut window, 1, None, Envelope { delayed, deliver_at: Some(at(60).wall), ..Envelope::default() });
+    assert_eq!(window.take_parcels(at(0))[0].destination, Destination::Queue("orders.billing".to_owned()));
+}

@@ -13,18 +13,19 @@ use basics::ignore_error;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
 use queue_backend::BackendError;
-use queue_broker::limits::BATCH_MESSAGES;
+use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
 use queue_broker::{Broker, Received, Session};
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance, StreamConsumer};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::message::BorrowedMessage;
-use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
+use rdkafka::{ClientContext, Message, Offset};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::Notify;
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior};
 
 /// How often settlements are committed. A replica that dies has those of this time delivered again.
@@ -43,7 +44,6 @@ struct Member {
     is_revoked: AtomicBool,
     /// Positions have changed since the last commit, or that one failed.
     is_dirty: AtomicBool,
-    is_committing: AtomicBool,
     changed: Notify,
 }
 
@@ -64,25 +64,16 @@ impl ConsumerContext for Member {
             *self.assigned.lock() = Some(partitions);
         } else if !self.is_revoked.swap(true, Ordering::Relaxed) && !consumer.assignment_lost() {
             // The partitions are still ours during this callback, and the client waits for the commit before it rejoins.
-            ignore_error(self.commit(consumer), "the settled messages are delivered again");
+            ignore_error(self.commit(consumer, CommitMode::Async), "the settled messages are delivered again");
         }
         self.changed.notify_one();
-    }
-
-    fn commit_callback(&self, result: KafkaResult<()>, _: &TopicPartitionList) {
-        self.is_dirty.fetch_or(result.is_err(), Ordering::Relaxed);
-        self.is_committing.store(false, Ordering::Relaxed);
     }
 }
 
 impl Member {
-    fn commit(&self, consumer: &impl Consumer<Member>) -> KafkaResult<()> {
+    fn commit(&self, consumer: &impl Consumer<Member>, mode: CommitMode) -> KafkaResult<()> {
         let offsets = to_commit(&self.positions.lock())?;
-        if offsets.count() > 0 {
-            consumer.commit(&offsets, CommitMode::Async)?;
-            self.is_committing.store(true, Ordering::Relaxed);
-        }
-        Ok(())
+        if offsets.count() > 0 { consumer.commit(&offsets, mode) } else { Ok(()) }
     }
 }
 
@@ -98,6 +89,8 @@ struct Feed<'f> {
     has_reached_end: bool,
     full_since: Option<Instant>,
     is_paused: bool,
+    /// The last commit.
+    committing: Option<JoinHandle<()>>,
 }
 
 pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendError> {
@@ -127,6 +120,7 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
         has_reached_end: false,
         full_since: None,
         is_paused: false,
+        committing: None,
     };
     let outcome = tokio::select! {
         Err(error) = feed.run() => Err(error),
@@ -135,6 +129,9 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
     // Leaving the group revokes the partitions, which commits these.
     feed.acknowledge();
     session.close();
+    if let Some(committing) = feed.committing {
+        ignore_error(tokio::time::timeout(BROKER_DEADLINE, committing).await, "the client closes when the commit ends");
+    }
     consumer.close().await;
     kafka.running.lock().remove(&queue.name);
     outcome
@@ -281,9 +278,19 @@ impl Feed<'_> {
                 }
             }
         }
-        let is_free = !member.is_committing.load(Ordering::Relaxed) && !member.is_revoked.load(Ordering::Relaxed);
-        if is_free && member.is_dirty.swap(false, Ordering::Relaxed) && member.commit(self.consumer.as_ref()).is_err() {
-            member.is_dirty.store(true, Ordering::Relaxed);
+        if self.committing.as_ref().is_some_and(|last| !last.is_finished())
+            || !member.is_dirty.swap(false, Ordering::Relaxed)
+        {
+            return;
         }
+        // rdkafka 0.40 never reports the outcome of an asynchronous commit, so this one blocks a thread.
+        let consumer = self.consumer.clone();
+        self.committing = Some(tokio::task::spawn_blocking(move || {
+            let member = consumer.context();
+            if !member.is_revoked.load(Ordering::Relaxed) && member.commit(consumer.as_ref(), CommitMode::Sync).is_err()
+            {
+                member.is_dirty.store(true, Ordering::Relaxed);
+            }
+        }));
     }
 }

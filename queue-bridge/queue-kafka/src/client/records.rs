@@ -22,8 +22,9 @@ use std::sync::atomic::Ordering;
 
 const ID: &str = "outrigger-id";
 const CONTENT_TYPE: &str = "content-type";
-/// What Spring calls it.
+/// What Spring calls it. Spring reads no other header, and assumes [`SPRING_DEFAULT_TYPE`] without it.
 const SPRING_CONTENT_TYPE: &str = "contentType";
+const SPRING_DEFAULT_TYPE: &str = "application/json";
 /// The ordering key of a dead letter, whose record has a key of its own.
 const ORDERING_KEY: &str = "outrigger-ordering-key";
 const EVENT_PREFIX: &str = "ce-";
@@ -77,6 +78,11 @@ fn send(producers: &Producers, topic: &str, purpose: Purpose, outgoing: &Outgoin
     headers = with(headers, if is_event { "ce_id" } else { ID }, message.id.as_bytes());
     if !message.content_type.is_empty() {
         headers = with(headers, CONTENT_TYPE, message.content_type.as_bytes());
+        if message.content_type != SPRING_DEFAULT_TYPE
+            && message.headers.iter().all(|(name, _)| name != SPRING_CONTENT_TYPE)
+        {
+            headers = with(headers, SPRING_CONTENT_TYPE, message.content_type.as_bytes());
+        }
     }
     headers = envelope.headers().fold(headers, |headers, (name, text)| with(headers, name, text.as_bytes()));
     let is_own = |name: &str| {
@@ -125,6 +131,9 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
     let key_text = |key: &[u8]| std::str::from_utf8(key).map_or_else(|_| STANDARD.encode(key), str::to_owned);
     let of_record = record.key().filter(|_| purpose != Purpose::Kept).map(key_text);
     let ordering_key = take(ORDERING_KEY).or(of_record);
+    headers.retain(|(name, value)| {
+        name != SPRING_CONTENT_TYPE || value.text().is_none_or(|text| Some(text) != content_type.as_deref())
+    });
     let message = NewMessage {
         id: id.unwrap_or_else(|| format!("{}-{}-{}", record.topic(), record.partition(), record.offset())),
         is_id_idempotent: false,

@@ -21,11 +21,12 @@ use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 use queue_backend::BackendError;
-use queue_broker::limits::BATCH_MESSAGES;
+use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
 use queue_broker::{Destination, Envelope, Outgoing, Received, Session};
 use queue_engine::{DeadReason, HeaderValue};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tokio::time::timeout;
 
 /// How often the queue of unrouted messages is counted until it is empty.
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(100);
@@ -72,17 +73,20 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             judged_count: 0,
         };
         let outcome = feed.run(&connection).await;
+        if outcome.is_err() {
+            // The broker takes the messages back, so they must not be leased or settled any more.
+            session.close();
+        }
         close(&connection).await;
         match outcome {
             Ok(Some(next)) => (prefetch, tag_base) = (next, tag_base + feed.highest_tag),
             Ok(None) => return Ok(()),
             Err(error) => {
-                let is_unreadable = unreadable::is_reported(events).await;
-                if is_unreadable {
-                    tokio::select! {
-                        outcome = set_aside_unreadable(broker, session, prefetch) => outcome?,
-                        () = session.closed() => {}
-                    }
+                if unreadable::is_reported(events).await {
+                    // The next session goes on where this search ends.
+                    timeout(BROKER_DEADLINE, set_aside_unreadable(broker, session, prefetch))
+                        .await
+                        .unwrap_or(Ok(()))?;
                 }
                 return Err(error.into());
             }

@@ -413,7 +413,7 @@ fn start_process(dir: &Path, address: SocketAddr, broker: &str) -> Killed {
     let config = dir.join("outrigger.yaml");
     let text = format!(
         "data_dir: {}\nqueue:\n  http: {{ listen: \"{address}\" }}\n  rabbitmq:\n    url: \"{broker}\"\n    \
-         consume: [{{ queue: in, topic: orders }}]\n    publish: [{{ topic: mails, routing_key: out }}]\n",
+         import: [{{ queue: in, topic: orders }}]\n    export: [{{ topic: mails, routing_key: out }}]\n",
         dir.join("data").display()
     );
     std::fs::write(&config, text).unwrap();

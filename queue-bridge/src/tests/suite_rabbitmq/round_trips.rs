@@ -64,3 +64,26 @@ fn messages_with_one_ordering_key_are_handed_out_one_at_a_time_behind_rabbitmq()
         assert_eq!(bridge.settle(message, "ack"), "done");
     }
 }
+
+#[test]
+fn an_export_without_a_routing_key_uses_that_of_each_message() {
+    let broker = Broker::start();
+    on_channel(&broker, async |channel| {
+        for (queue, pattern) in [("paid", "*.paid"), ("all", "#")] {
+            let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
+            channel.queue_declare(queue.into(), durable, FieldTable::default()).await.unwrap();
+            let (options, arguments) = (QueueBindOptions::default(), FieldTable::default());
+            channel.queue_bind(queue.into(), "amq.topic".into(), pattern.into(), options, arguments).await.unwrap();
+        }
+    });
+    let mut config = routes(broker.url());
+    config.rabbitmq.export.truncate(1);
+    (config.rabbitmq.export[0].exchange, config.rabbitmq.export[0].routing_key) = ("amq.topic".into(), String::new());
+    let bridge = Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, config);
+    for key in ["order.paid", "order.placed"] {
+        let headers = [("outrigger-routing-key", key)];
+        assert_eq!(bridge.request("POST", "/api/v1/queue/topics/mails/messages", &headers, b"order").status, 201);
+    }
+    eventually("both arrive", || count(&broker, "all") == 2);
+    assert_eq!(count(&broker, "paid"), 1);
+}

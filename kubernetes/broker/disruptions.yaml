@@ -1,0 +1,11 @@
+# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
+# Draining nodes stops one queue-bridge at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: queue-bridge
+  labels: { app.kubernetes.io/name: queue-bridge, app.kubernetes.io/part-of: outrigger }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: queue-bridge }

@@ -1,0 +1,304 @@
+//! Replicas behind Envoy, on three nodes of each broker, go through random faults under load.
+//!
+//! Afterwards every confirmed message is processed or is a dead letter, no message was processed before the one before it with
+//! its key, and the subscription is empty. `FAILOVER_SEED` chooses other faults.
+
+use super::deployment::{Backend, Client, Cluster, Replica};
+use parking_lot::Mutex;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+use testkit::{eventually, reserve_address};
+use tests::environment::real_input_dir;
+use tests::real_input::ExternalProcess;
+
+const FAULT_COUNT: usize = 40;
+const PUBLISHER_COUNT: usize = 3;
+const CONSUMER_COUNT: usize = 3;
+const KEYS_PER_PUBLISHER: usize = 8;
+/// Addresses that the balancer knows. Two to five of them have a replica.
+const SLOT_COUNT: usize = 5;
+
+#[test]
+fn forty_faults_on_rabbitmq_lose_reorder_and_strand_nothing() {
+    check(Cluster::start(Backend::RabbitMq, 3));
+}
+
+#[test]
+fn forty_faults_on_kafka_lose_reorder_and_strand_nothing() {
+    check(Cluster::start(Backend::Kafka, 3));
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fault {
+    KillReplica,
+    StopReplica,
+    HangReplica,
+    ScaleUp,
+    ScaleDown,
+    KillConsumer,
+    KillBrokerNode,
+    CutConnections,
+}
+
+/// What publishers and consumers have done. A message is named `KEY/NUMBER`, or `PUBLISHER:NUMBER` without a key.
+#[derive(Default)]
+struct Load {
+    confirmed: Mutex<BTreeSet<String>>,
+    processed: Mutex<Vec<String>>,
+    /// Consumers that are to die with the messages of their next pull.
+    deaths: AtomicUsize,
+    is_publishing_over: AtomicBool,
+    is_over: AtomicBool,
+}
+
+/// Ends the load when the test fails, so that its threads can be joined.
+struct EndOfLoad<'l>(&'l Load);
+
+impl Drop for EndOfLoad<'_> {
+    fn drop(&mut self) {
+        self.0.is_publishing_over.store(true, Ordering::Relaxed);
+        self.0.is_over.store(true, Ordering::Relaxed);
+    }
+}
+
+struct Fleet {
+    cluster: Cluster,
+    slots: Vec<(SocketAddr, Option<Replica>)>,
+    random: fastrand::Rng,
+}
+
+fn check(cluster: Cluster) {
+    let seed = std::env::var("FAILOVER_SEED").map_or(1, |text| text.parse().unwrap());
+    let slots = Vec::from_iter((0..SLOT_COUNT).map(|_| (reserve_address().unwrap(), None)));
+    let mut fleet = Fleet { cluster, slots, random: fastrand::Rng::with_seed(seed) };
+    (0..3).for_each(|slot| fleet.start(slot));
+    let dir = tempfile::tempdir().unwrap();
+    let balancer = start_balancer(dir.path(), &fleet.slots);
+    let (client, load) = (Client::new(&[balancer.address], "orders"), Load::default());
+    let settings = json!({ "max_attempts": 6, "lease_ms": 3_000, "backoff_min_ms": 50, "backoff_max_ms": 500 });
+    eventually("the subscription is created", || try_call(&client, "PUT", "/subscriptions/billing", &settings));
+
+    thread::scope(|scope| {
+        let (client, load, _end) = (&client, &load, EndOfLoad(&load));
+        let publishers =
+            Vec::from_iter((0..PUBLISHER_COUNT).map(|index| scope.spawn(move || publish(client, load, index))));
+        (0..CONSUMER_COUNT).for_each(|_| drop(scope.spawn(move || consume(client, load))));
+        let begun = Instant::now();
+        for fault in fleet.plan() {
+            let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
+            println!("{:4} s: {confirmed} confirmed, {processed} processed; {fault:?}", begun.elapsed().as_secs());
+            fleet.inject(fault, load);
+            // Every second fault meets a fleet that has recovered, and so has messages in flight.
+            if fleet.random.bool() {
+                let processed = load.processed.lock().len();
+                eventually("messages are processed again", || load.processed.lock().len() > processed + 20);
+            }
+            thread::sleep(Duration::from_millis(fleet.random.u64(0..1_000)));
+        }
+        load.is_publishing_over.store(true, Ordering::Relaxed);
+        publishers.into_iter().for_each(|publisher| publisher.join().unwrap());
+        let dead = eventually("every confirmed message is processed or dead", || account(client, load));
+        eventually("the subscription is empty", || {
+            let view = try_call(client, "GET", "/subscriptions/billing", &Value::Null).unwrap_or_default();
+            if view["depth"] == 0 { Ok(()) } else { Err(view) }
+        });
+        check_order(&load.processed.lock(), &dead);
+        let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
+        println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
+        assert!(confirmed > 2_000 && dead.len() < confirmed / 20, "too little was processed to prove anything");
+    });
+}
+
+impl Fleet {
+    /// Each kind of fault equally often, in random order.
+    fn plan(&mut self) -> Vec<Fault> {
+        use Fault::*;
+        let kinds =
+            [KillReplica, StopReplica, HangReplica, ScaleUp, ScaleDown, KillConsumer, KillBrokerNode, CutConnections];
+        let mut plan = Vec::from_iter(kinds.into_iter().cycle().take(FAULT_COUNT));
+        self.random.shuffle(&mut plan);
+        plan
+    }
+
+    fn start(&mut self, slot: usize) {
+        let (address, replica) = &mut self.slots[slot];
+        *replica = Some(Replica::start_at(*address, json!({ "queue": { "backend": self.cluster.config() } })));
+    }
+
+    /// A running replica: mostly the subscription's owner, whose end matters most.
+    fn victim(&mut self) -> usize {
+        let series = r#"outrigger_queue_depth_messages{tenant="default",topic="orders",subscription="billing"}"#;
+        let running = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_some()));
+        let owner =
+            running.iter().find(|slot| self.slots[**slot].1.as_ref().is_some_and(|one| one.metric(series).is_some()));
+        let (any, prefers_owner) = (running[self.random.usize(..running.len())], self.random.u8(..4) > 0);
+        owner.copied().filter(|_| prefers_owner).unwrap_or(any)
+    }
+
+    fn inject(&mut self, fault: Fault, load: &Load) {
+        let (victim, node) = (self.victim(), self.random.usize(..3));
+        let free = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_none()));
+        match fault {
+            Fault::ScaleUp if !free.is_empty() => self.start(free[0]),
+            Fault::ScaleDown if SLOT_COUNT - free.len() > 2 => self.slots[victim].1.take().unwrap().process.stop(),
+            Fault::KillReplica | Fault::ScaleUp | Fault::ScaleDown => {
+                drop(self.slots[victim].1.take());
+                self.start(victim);
+            }
+            Fault::StopReplica => {
+                self.slots[victim].1.take().unwrap().process.stop();
+                self.start(victim);
+            }
+            Fault::HangReplica => {
+                let process = &self.slots[victim].1.as_ref().unwrap().process;
+                process.signal(Signal::STOP);
+                thread::sleep(Duration::from_millis(self.random.u64(1_000..10_000)));
+                process.signal(Signal::CONT);
+            }
+            Fault::KillConsumer => drop(load.deaths.fetch_add(1, Ordering::Relaxed)),
+            Fault::KillBrokerNode => {
+                self.cluster.kill(node);
+                thread::sleep(Duration::from_millis(self.random.u64(0..6_000)));
+                self.cluster.run(node);
+            }
+            Fault::CutConnections => self.cluster.wires.iter().for_each(testkit::wire::Wire::cut),
+        }
+    }
+}
+
+/// Starts Envoy, which sends each request to the next replica that is ready.
+fn start_balancer(dir: &Path, slots: &[(SocketAddr, Option<Replica>)]) -> ExternalProcess {
+    let address = reserve_address().unwrap();
+    let socket =
+        |address: &SocketAddr| json!({ "socket_address": { "address": "127.0.0.1", "port_value": address.port() } });
+    let typed = |name: &str| format!("type.googleapis.com/envoy.extensions.filters.{name}");
+    let manager = json!({
+        "@type": typed("network.http_connection_manager.v3.HttpConnectionManager"),
+        "stat_prefix": "queue",
+        "route_config": { "virtual_hosts": [{
+            "name": "queue",
+            "domains": ["*"],
+            "routes": [{ "match": { "prefix": "/" }, "route": { "cluster": "queue", "timeout": "40s" } }],
+        }] },
+        "http_filters": [{ "name": "router", "typed_config": { "@type": typed("http.router.v3.Router") } }],
+    });
+    let endpoints =
+        Vec::from_iter(slots.iter().map(|(address, _)| json!({ "endpoint": { "address": socket(address) } })));
+    let config = json!({ "static_resources": {
+        "listeners": [{ "address": socket(&address), "filter_chains": [{ "filters": [{ "name": "http", "typed_config": manager }] }] }],
+        "clusters": [{
+            "name": "queue",
+            "load_assignment": { "cluster_name": "queue", "endpoints": [{ "lb_endpoints": endpoints }] },
+            "common_lb_config": { "healthy_panic_threshold": { "value": 0 } },
+            "health_checks": [{
+                "timeout": "2s", "interval": "0.5s", "no_traffic_interval": "0.5s", "unhealthy_threshold": 1, "healthy_threshold": 1,
+                "http_health_check": { "path": "/readyz", "host": "localhost" },
+            }],
+        }],
+    } });
+    std::fs::write(dir.join("envoy.json"), config.to_string()).unwrap();
+    let mut command = Command::new(real_input_dir().join("venv/bin/envoy"));
+    command.arg("--config-path").arg(dir.join("envoy.json"));
+    command.args(["--use-dynamic-base-id", "--concurrency", "1", "--log-level", "warning"]);
+    ExternalProcess::start("envoy", command, address, dir)
+}
+
+/// The response to a call that succeeded. A failure must be one that tells a client to retry.
+fn try_call(client: &Client, method: &str, path: &str, body: &Value) -> Option<Value> {
+    let text = if body.is_null() { String::new() } else { body.to_string() };
+    let response = client.try_request(method, path, &[], text.as_bytes()).ok();
+    assert!(
+        response.as_ref().is_none_or(|response| response.status == 200 || response.status >= 502),
+        "{path}: {}",
+        response.unwrap().text()
+    );
+    let answered = response.filter(|response| response.status == 200).and_then(|response| response.json().ok());
+    if answered.is_none() {
+        thread::sleep(Duration::from_millis(100));
+    }
+    answered
+}
+
+/// Publishes rounds of one message for each of its keys and some without, each round until all of it is confirmed.
+fn publish(client: &Client, load: &Load, publisher: usize) {
+    for round in (0..).take_while(|_| !load.is_publishing_over.load(Ordering::Relaxed)) {
+        let with_key = (0..KEYS_PER_PUBLISHER).map(|key| {
+            let key = format!("{publisher}-{key}");
+            json!({ "data": format!("{key}/{round}"), "ordering_key": key })
+        });
+        let without = [0, 0, 0, 5_000].into_iter().enumerate().map(
+            |(index, delay_ms)| json!({ "data": format!("{publisher}:{}", round * 4 + index), "delay_ms": delay_ms }),
+        );
+        let mut unconfirmed: Vec<Value> = with_key.chain(without).collect();
+        while !unconfirmed.is_empty() && !load.is_over.load(Ordering::Relaxed) {
+            let Some(response) = try_call(client, "POST", "/messages/batch", &json!({ "messages": unconfirmed }))
+            else {
+                continue;
+            };
+            let mut results = response["results"].as_array().unwrap().iter();
+            let stored = unconfirmed.extract_if(.., |_| results.next().unwrap()["error"].is_null());
+            load.confirmed.lock().extend(stored.map(|message| message["data"].as_str().unwrap().to_owned()));
+        }
+        thread::sleep(Duration::from_millis(400));
+    }
+}
+
+/// Processes messages. One in ten fails at its first attempt, and one in 101 at every attempt.
+fn consume(client: &Client, load: &Load) {
+    while !load.is_over.load(Ordering::Relaxed) {
+        let pull = json!({ "max_messages": 50, "wait_ms": 1_000 });
+        let Some(pulled) = try_call(client, "POST", "/subscriptions/billing/pull", &pull) else { continue };
+        let messages = pulled["messages"].as_array().unwrap();
+        let take_one = |deaths: usize| deaths.checked_sub(1);
+        if messages.is_empty() || load.deaths.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok() {
+            continue;
+        }
+        let settlement = |message: &Value| {
+            let name = message["data"].as_str().unwrap();
+            let lot = name.bytes().fold(7_u32, |lot, byte| lot.wrapping_mul(31).wrapping_add(byte.into()));
+            let fails = lot % 101 == 0 || (lot % 10 == 0 && message["attempt"] == 1);
+            if !fails {
+                load.processed.lock().push(name.to_owned());
+            }
+            json!({ "receipt": message["receipt"], "action": if fails { "nack" } else { "ack" } })
+        };
+        let settlements: Value = messages.iter().map(settlement).collect();
+        thread::sleep(Duration::from_millis(20));
+        try_call(client, "POST", "/subscriptions/billing/settle", &settlements);
+    }
+}
+
+/// Returns the dead letters, or else some confirmed messages that are neither processed nor dead.
+fn account(client: &Client, load: &Load) -> Result<BTreeSet<String>, (usize, Vec<String>)> {
+    let (mut dead, mut from) = (BTreeSet::new(), json!(0));
+    while !from.is_null() {
+        let path = format!("/subscriptions/billing/dead-letters?limit=1000&from={from}");
+        let page = try_call(client, "GET", &path, &Value::Null).ok_or((0, Vec::new()))?;
+        dead.extend(
+            page["dead_letters"].as_array().unwrap().iter().map(|letter| letter["data"].as_str().unwrap().to_owned()),
+        );
+        from = page["next"].clone();
+    }
+    let processed = BTreeSet::from_iter(load.processed.lock().iter().cloned());
+    let missing =
+        Vec::from_iter(load.confirmed.lock().difference(&processed).filter(|name| !dead.contains(*name)).cloned());
+    if missing.is_empty() { Ok(dead) } else { Err((missing.len(), missing.into_iter().take(20).collect())) }
+}
+
+/// A message may be processed again, but never for the first time before an earlier one of its key.
+fn check_order(processed: &[String], dead: &BTreeSet<String>) {
+    let mut next: BTreeMap<&str, usize> = BTreeMap::new();
+    for (key, number) in processed.iter().filter_map(|name| name.split_once('/')) {
+        let (number, next) = (number.parse::<usize>().unwrap(), next.entry(key).or_default());
+        let overtaken = (*next..number).find(|earlier| !dead.contains(&format!("{key}/{earlier}")));
+        assert_eq!(overtaken, None, "{key}/{number} overtook an earlier message");
+        *next = (*next).max(number + 1);
+    }
+}

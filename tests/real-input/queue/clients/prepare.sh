@@ -1,0 +1,27 @@
+#!/bin/sh
+# Installs the brokers' own clients and two generators of HTTP clients into target/real-input/queue-clients.
+# Installs nothing when that was done before with the same lists. Needs python3 with venv, node, npm, a JDK 17 and Maven.
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+target=${OUTRIGGER_REAL_INPUT:-$here/../../../../target/real-input}/queue-clients
+mkdir -p "$target"
+target=$(cd "$target" && pwd)
+
+python=python3
+if [ -x /usr/bin/python3 ]; then python=/usr/bin/python3; fi
+
+wanted=$(cat "$here/requirements.txt" "$here/package-lock.json" "$here/spring/pom.xml" "$0" | cksum)
+if [ "$(cat "$target/prepared" 2>/dev/null || true)" != "$wanted" ]; then
+    rm -rf "$target/venv" "$target/node_modules" "$target/spring" "$target/prepared"
+    "$python" -m venv "$target/venv"
+    "$target/venv/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
+    cp "$here/package.json" "$here/package-lock.json" "$target/"
+    (cd "$target" && npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier --loglevel=error)
+    mvn --quiet --batch-mode --file "$here/spring/pom.xml" \
+        org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies -DoutputDirectory="$target/spring/lib"
+    printf '%s\n' "$wanted" > "$target/prepared"
+fi
+if ! cmp -s "$here/spring/Shop.java" "$target/spring/Shop.java"; then
+    javac -proc:none -cp "$target/spring/lib/*" -d "$target/spring/classes" "$here/spring/Shop.java"
+    cp "$here/spring/Shop.java" "$target/spring/"
+fi
