@@ -72,16 +72,16 @@ type Figures = [(&'static str, f64); 5];
 
 fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Figures> {
     let broker = RabbitMq::start(dir)?;
-    let bridge = Bridge::start(&dir.join("bridge"), &broker.url())?;
-    compare(&rabbitmq::Direct::connect(&broker.url())?, &bridge, 30_000, report)
+    let start_bridge = || Bridge::start(&dir.join("bridge"), &broker.url());
+    compare(&rabbitmq::Direct::connect(&broker.url())?, &start_bridge, 30_000, report)
 }
 
 #[cfg(feature = "kafka")]
 fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Figures> {
     use testkit::kafka::{Kafka, KafkaPlan};
     let broker = Kafka::start(dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
-    let bridge = Bridge::start(&dir.join("bridge"), &format!("kafka://{}", broker.servers()))?;
-    compare(&kafka::Direct::connect(&broker.servers())?, &bridge, 200_000, report)
+    let start_bridge = || Bridge::start(&dir.join("bridge"), &format!("kafka://{}", broker.servers()));
+    compare(&kafka::Direct::connect(&broker.servers())?, &start_bridge, 200_000, report)
 }
 
 #[cfg(not(feature = "kafka"))]
@@ -90,7 +90,14 @@ fn on_kafka(_: &Path, _: &mut Report) -> io::Result<Figures> {
 }
 
 /// Runs rounds of `count` messages on both sides in turn.
-fn compare(direct: &dyn Side, bridge: &Bridge, count: usize, report: &mut Report) -> io::Result<Figures> {
+fn compare(
+    direct: &dyn Side,
+    start_bridge: &dyn Fn() -> io::Result<Bridge>,
+    count: usize,
+    report: &mut Report,
+) -> io::Result<Figures> {
+    let first = start_bridge()?;
+    let bridge = &first;
     for _ in 0..WARM_UP_ROUNDS {
         Round::of(direct, count, bridge)?;
         Round::of(bridge, count, bridge)?;
@@ -116,6 +123,9 @@ fn compare(direct: &dyn Side, bridge: &Bridge, count: usize, report: &mut Report
         ));
         rounds.push((theirs, ours));
     }
+    // A new process, which has no memory left over from the rounds.
+    drop(first);
+    let memory_ratio = memory_ratio(&start_bridge()?, report)?;
     let ratio = |time: fn(&Round) -> Duration| {
         median(&Vec::from_iter(rounds.iter().map(|(theirs, ours)| time(theirs).div_duration_f64(time(ours)))))
     };
@@ -125,7 +135,7 @@ fn compare(direct: &dyn Side, bridge: &Bridge, count: usize, report: &mut Report
         ("consume_ratio", ratio(|round| round.consume.time)),
         ("cycle_ratio", ratio(|round| round.publish.time + round.consume.time)),
         ("single_extra_ms", median(&Vec::from_iter(extra_ms))),
-        ("memory_ratio", memory_ratio(bridge, report)?),
+        ("memory_ratio", memory_ratio),
     ])
 }
 

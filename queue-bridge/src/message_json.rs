@@ -51,12 +51,12 @@ pub struct MessageFields {
 /// Writes a payload as `data` or `data_base64`, as in CloudEvents.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
     let payload = message.payload();
-    let text = std::str::from_utf8(&payload).ok().filter(|text| is_readable(text));
+    let text = std::str::from_utf8(&payload).ok();
     let raw = text.filter(|_| is_json(message.content_type())).map(str::trim);
     if let Some(raw) = raw.and_then(|raw| serde_json::from_str::<&RawValue>(raw).ok()) {
         return map.serialize_entry("data", raw);
     }
-    match text {
+    match text.filter(|text| is_readable(text)) {
         Some(text) => map.serialize_entry("data", text),
         None => map.serialize_entry("data_base64", &Base64(&payload)),
     }

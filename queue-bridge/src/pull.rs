@@ -20,6 +20,9 @@ use serde_json::{Map, Value};
 use service::{Caller, Scope};
 use std::time::Duration;
 
+/// About what a delivery's receipt, times and field names add to its message.
+const FIELDS_BYTES: u64 = 200;
+
 /// The parameters of a pull.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -122,7 +125,7 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     backend.subscribe(of).await?;
     let pull = Pull { backend, of, request, memory: &share.responses, stop: &state.waiters.stop };
     let deliveries = wait_in_a_place(&state, &pull, wait.max(backend.wait_min())).await?;
-    let bytes = deliveries.iter().map(|delivery| delivery.message.stored_len() as u64).sum();
+    let bytes = deliveries.iter().map(|delivery| FIELDS_BYTES + delivery.message.stored_len() as u64).sum();
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = DeliveryList { deliveries, format: parameters.format, topic: target.topic.to_string() };

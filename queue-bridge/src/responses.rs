@@ -7,19 +7,27 @@
 use crate::api_error::ApiError;
 use crate::limits::INLINE_BYTES_MAX;
 use axum::response::{IntoResponse, Response};
-use basics::{ErrorClass, MemoryBudget};
+use basics::{ErrorClass, KIB, MemoryBudget};
 use bytes::Bytes;
 use http::header;
 use serde::Serialize;
+use service::openapi::JSON;
 use service::{BodyLimits, paid};
 use std::io;
 
-/// Counts the bytes written and discards them.
-struct Counter(usize);
+/// Counts the bytes written, and keeps them as long as they fit.
+struct Bounded {
+    kept: Vec<u8>,
+    room: usize,
+    length: usize,
+}
 
-impl io::Write for Counter {
+impl io::Write for Bounded {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len();
+        self.length += bytes.len();
+        if self.length <= self.room {
+            self.kept.extend_from_slice(bytes);
+        }
         Ok(bytes.len())
     }
 
@@ -46,12 +54,23 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     bytes: u64,
     value: T,
 ) -> Result<Response, ApiError> {
-    // Encoded twice, first only to measure the length: escapes and base64 make any estimate too high or too low.
-    let count = move || {
-        let mut counter = Counter(0);
-        serde_json::to_writer(&mut counter, &value).map(|()| (counter.0, value))
+    let respond =
+        |out: Vec<u8>, memory| ([(header::CONTENT_TYPE, JSON)], paid(Bytes::from(out), memory)).into_response();
+    // Most responses fit an estimate. Escapes can make one six times as long; it is then measured, and encoded again.
+    let estimate = bytes + bytes / 2 + KIB;
+    let estimated = budget.try_reserve(0).and_then(|mut memory| memory.grow_if_free_to(estimate).then_some(memory));
+    let room = estimated.as_ref().and_then(|_| usize::try_from(estimate).ok()).unwrap_or(0);
+    let attempt = move || {
+        let mut out = Bounded { kept: Vec::with_capacity(room), room, length: 0 };
+        serde_json::to_writer(&mut out, &value).map(|()| (out, value))
     };
-    let (length, value) = off_loop(bytes, count).await?.map_err(unwritable)?;
+    let (Bounded { mut kept, length, .. }, value) = off_loop(bytes, attempt).await?.map_err(unwritable)?;
+    if let Some(mut memory) = estimated.filter(|_| length <= room) {
+        kept.shrink_to_fit();
+        memory.shrink_to(length as u64);
+        return Ok(respond(kept, memory));
+    }
+    drop(kept);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: length as u64 };
     let memory = limits.reserve(length as u64).await?;
     let encode = move || {
@@ -59,7 +78,7 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
         serde_json::to_writer(&mut out, &value).map(|()| out)
     };
     let out = off_loop(bytes, encode).await?.map_err(unwritable)?;
-    Ok(([(header::CONTENT_TYPE, "application/json")], paid(Bytes::from(out), memory)).into_response())
+    Ok(respond(out, memory))
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]

@@ -6,6 +6,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{FutureProducer, FutureRecord};
 use std::io;
+use std::time::{Duration, Instant};
 use testkit::DEADLINE;
 use tokio::runtime::Runtime;
 
@@ -63,9 +64,15 @@ impl Side for Direct {
     }
 
     fn consume(&self, count: usize) -> io::Result<()> {
-        (0..count).try_for_each(|_| {
-            let record = self.consumer.poll(DEADLINE).ok_or_else(|| io::Error::other("no record arrived"))?;
-            record.map(drop).map_err(io::Error::other)
-        })
+        let (mut left, begun) = (count, Instant::now());
+        while left > 0 {
+            // A poll also returns nothing after an event of the group.
+            match self.consumer.poll(Duration::from_secs(1)).transpose().map_err(io::Error::other)? {
+                Some(_) => left -= 1,
+                None if begun.elapsed() > DEADLINE => return Err(io::Error::other("no record arrived")),
+                None => {}
+            }
+        }
+        Ok(())
     }
 }

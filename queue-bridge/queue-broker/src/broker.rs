@@ -115,6 +115,11 @@ pub trait Broker: Send + Sync {
     /// Which broker it is.
     fn kind(&self) -> BackendKind;
 
+    /// Tells whether the broker is reachable, but takes no publishes until consumers have made room.
+    fn blocks_publishers(&self) -> bool {
+        false
+    }
+
     /// Creates a topic, unless it exists.
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError>;
 
@@ -149,7 +154,8 @@ pub trait Broker: Send + Sync {
     /// Counts what a queue holds.
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError>;
 
-    /// Publishes messages in order, and returns for each whether the broker has confirmed that it is stored.
+    /// Publishes messages in order, and returns for each whether the broker has confirmed that it is stored. The error
+    /// `NoTopic` asks the caller to create the topic and its queues again.
     async fn publish(&self, to: &Destination, messages: &[Outgoing<'_>]) -> Vec<Result<(), BackendError>>;
 
     /// Feeds a session from its queue, and passes its acknowledgements on, until the session closes or the connection fails.

@@ -128,8 +128,11 @@ impl Catalogue {
                 };
                 let settings = settings.read();
                 settings.check().ok()?;
-                let topic = Some(names::topic(&id.tenant, &id.topic));
-                let queue = Queue { name: names::queue(id.as_ref()), topic, takes_backlog, generation };
+                let (name, topic) = (names::queue(id.as_ref()), names::topic(&id.tenant, &id.topic));
+                // Of two subscriptions that are created at once, the first record wins.
+                let is_taken =
+                    self.subscriptions_of(&topic).any(|one| one.queue.takes_backlog && one.queue.name != name);
+                let queue = Queue { name, topic: Some(topic), takes_backlog: takes_backlog && !is_taken, generation };
                 let subscription = Subscription { id, queue, created_at: Timestamp(created_at), settings };
                 self.subscriptions.insert(subscription.queue.name.clone(), Arc::new(subscription));
             }
@@ -163,6 +166,15 @@ impl Catalogue {
                 Some(self.subscriptions.get(name)?.queue.generation)
             }
         }
+    }
+
+    /// Tells whether that generation of a destination was deleted. One that is merely unknown was not.
+    pub(crate) fn is_deleted(&self, destination: &Destination, generation: u32) -> bool {
+        let defined = match destination {
+            Destination::DeadLetters(queue) => &Destination::Queue(queue.clone()),
+            Destination::Topic(_) | Destination::Queue(_) => destination,
+        };
+        self.generation_of(defined).unwrap_or_else(|| self.next_generation(defined)) > generation
     }
 
     /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.

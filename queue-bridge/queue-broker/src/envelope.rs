@@ -18,7 +18,9 @@ const DEAD_SINCE: &str = "outrigger-dead-since";
 const DESTINATION: &str = "outrigger-destination";
 const WAKE_AT: &str = "outrigger-wake-at";
 const GENERATION: &str = "outrigger-generation";
-const ALL: [&str; 11] = [
+const REQUEUED: &str = "outrigger-requeued";
+const ALL: [&str; 12] = [
+    REQUEUED,
     GENERATION,
     SEQUENCE,
     PUBLISHED_AT,
@@ -51,6 +53,8 @@ pub struct Envelope {
     pub attempts: u32,
     /// The error of the last one.
     pub error: String,
+    /// Whether it is a retry or was redriven, and so has passed its subscription's filter.
+    pub is_requeued: bool,
     /// Why it is a dead letter, and since when.
     pub dead: Option<(DeadReason, Timestamp)>,
     /// In a delay step: where it goes in the end, and when it leaves this step.
@@ -102,6 +106,7 @@ impl Envelope {
             (EXPIRES_AT, time(self.expires_at)),
             (ATTEMPTS, (self.attempts > 0).then(|| self.attempts.to_string())),
             (ERROR, (!self.error.is_empty()).then(|| self.error.clone())),
+            (REQUEUED, self.is_requeued.then(|| "true".to_owned())),
             (DEAD_REASON, self.dead.map(|(reason, _)| reason.name().to_owned())),
             (DEAD_SINCE, time(self.dead.map(|(_, since)| since))),
             (DESTINATION, destination),
@@ -131,6 +136,7 @@ impl Envelope {
             expires_at: time(EXPIRES_AT),
             attempts: text(ATTEMPTS).and_then(|text| text.parse().ok()).unwrap_or(0),
             error: cut(text(ERROR).unwrap_or_default()),
+            is_requeued: text(REQUEUED) == Some("true"),
             dead: reason.zip(time(DEAD_SINCE)),
             delayed: destination.zip(time(WAKE_AT)),
             generation: text(GENERATION).and_then(|text| text.parse().ok()).unwrap_or(0),

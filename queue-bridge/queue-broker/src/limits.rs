@@ -11,6 +11,10 @@ pub(crate) const OPEN_DEADLINE: Duration = Duration::from_secs(15);
 pub(crate) const MOVE_DEADLINE: Duration = Duration::from_secs(20);
 /// Pause before a failed connection or publish is tried again.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// A delayed message that its destination refuses this often is delayed again, by [`REFUSED_PAUSE`].
+pub(crate) const MOVE_ATTEMPTS_MAX: u8 = 3;
+/// Just over one step of the delay ladder.
+pub(crate) const REFUSED_PAUSE: Duration = Duration::from_secs(257);
 /// The shortest wait of a pull: a message takes a moment from its confirm to its subscription's owner.
 pub(crate) const PULL_WAIT_MIN: Duration = Duration::from_millis(200);
 

@@ -4,7 +4,7 @@
 
 use crate::broker::{Queue, Received};
 use crate::envelope::{Envelope, Sequences};
-use crate::limits::SESSION_BYTES_MAX;
+use crate::limits::{SESSION_BYTES_MAX, SESSION_IDLE};
 use crate::window::{Now, Window};
 use basics::{Clock, MemoryBudget, Reservation};
 use parking_lot::Mutex;
@@ -63,16 +63,17 @@ struct State {
     is_out_of_memory: bool,
     /// The last pull, on the steady clock.
     used_at: Duration,
+    is_kept_while_idle: bool,
 }
 
 impl Session {
     pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, environment: SessionEnvironment) -> Session {
         let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
-        let (memory, used_at) = (environment.memory.try_reserve(0), environment.clock.monotonic());
+        let (memory, used_at) = (environment.memory.fair_share().try_reserve(0), environment.clock.monotonic());
         Session {
             queue,
             environment,
-            state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at }),
+            state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at, is_kept_while_idle: false }),
             phase: watch::Sender::new(Phase::Opening),
             closing: Shutdown::new(),
             ready: Arc::default(),
@@ -94,7 +95,9 @@ impl Session {
 
     /// How many bytes of them it may hold.
     pub fn bytes_max(&self) -> u64 {
-        SESSION_BYTES_MAX.min(self.environment.memory.limit_bytes() / 2)
+        // Several delay steps can be full at once, and for hours.
+        let share = if self.queue.topic.is_some() { 2 } else { 16 };
+        SESSION_BYTES_MAX.min(self.environment.memory.limit_bytes() / share)
     }
 
     /// Reports that the consumer runs, so that an empty window means an empty queue.
@@ -106,6 +109,11 @@ impl Session {
             }
             was_opening
         });
+    }
+
+    /// Keeps it open without pulls for as long as it holds messages, because the broker drops those that come back too often.
+    pub fn keep_while_idle(&self) {
+        self.state.lock().is_kept_while_idle = true;
     }
 
     /// Hands over messages from the broker, in order.
@@ -121,6 +129,11 @@ impl Session {
     /// How many messages it holds.
     pub fn held_count(&self) -> usize {
         self.state.lock().window.len()
+    }
+
+    /// Tells whether a pull would get a message.
+    pub fn has_ready(&self) -> bool {
+        self.state.lock().window.has_ready()
     }
 
     /// Tells whether it must not be given more messages for lack of memory. It always has room for one.
@@ -184,9 +197,11 @@ impl Session {
         self.state.lock().used_at = self.environment.clock.monotonic();
     }
 
-    /// The time since the last pull.
-    pub(crate) fn idle_for(&self) -> Duration {
-        self.environment.clock.monotonic().saturating_sub(self.state.lock().used_at)
+    /// Tells whether it has had no pull for long, and loses nothing by closing.
+    pub(crate) fn is_idle(&self) -> bool {
+        let (now, state) = (self.environment.clock.monotonic(), self.state.lock());
+        let may_return = if state.is_kept_while_idle { state.window.len() == 0 } else { state.window.is_untouched() };
+        may_return && now.saturating_sub(state.used_at) > SESSION_IDLE
     }
 
     /// Waits until it has given its messages back, or failed.

@@ -17,6 +17,7 @@ use queue_backend::{BackendError, Pull, QueueBackend, Verdicts};
 use queue_embedded::Embedded;
 use queue_engine::{
     Action, DeadReason, Delivery, HeaderValue, Name, NewMessage, Published, PullRequest, Selected, SubscriptionRef,
+    SubscriptionSettings, TopicPosition,
 };
 use service::{Environment, Shutdown, Tasks};
 use std::collections::HashSet;
@@ -29,6 +30,9 @@ const TOPIC: &str = "outrigger-spool-topic";
 const ORDERING_KEY: &str = "outrigger-spool-key";
 /// Longer than forwarding one batch may take.
 const LEASE: Duration = Duration::from_secs(3_600);
+
+/// Ten years: a message that the broker refuses has no other place.
+const REFUSED_KEPT_FOR: Duration = Duration::from_hours(10 * 365 * 24);
 
 /// A local queue in front of a broker.
 pub struct Spool {
@@ -122,7 +126,10 @@ impl Spool {
     async fn forward(&self, of: SubscriptionRef<'_>, is_new: &mut bool) -> Result<(), BackendError> {
         if *is_new {
             self.local.change_topic(of.tenant, of.topic, Box::new(|topic| topic.retention = Duration::ZERO)).await?;
-            self.local.subscribe(of).await?;
+            let keep_refused = |settings: &mut SubscriptionSettings| {
+                (settings.dead_kept_for, settings.dead_bytes_max) = (REFUSED_KEPT_FOR, u64::MAX);
+            };
+            self.local.change_subscription(of, Box::new(keep_refused), TopicPosition::Earliest).await?;
             // The operator may have raised the limit that they exceeded.
             self.local.redrive(of, Selected::All).await?;
             *is_new = false;

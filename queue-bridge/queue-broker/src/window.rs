@@ -9,7 +9,7 @@
 
 use crate::broker::{Destination, Queue};
 use crate::envelope::{Envelope, cut};
-use crate::limits::RETRY_PAUSE;
+use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE, RETRY_PAUSE};
 use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
 use queue_engine::{
@@ -66,6 +66,8 @@ struct Held {
     key: u64,
     state: State,
     deliveries: u32,
+    /// How often its parcel was not confirmed.
+    failed_moves: u8,
 }
 
 /// The fetched messages of a queue, by their tags.
@@ -110,7 +112,8 @@ impl Window {
             (envelope.dead, envelope.delayed, envelope.generation) = (None, None, self.queue.generation);
         }
         let is_expired = !is_step && envelope.expires_at.is_some_and(|at| at <= now.wall);
-        let is_filtered = self.settings.filter.as_ref().is_some_and(|filter| !filter.matches(&message));
+        let is_filtered =
+            !envelope.is_requeued && self.settings.filter.as_ref().is_some_and(|filter| !filter.matches(&message));
         if is_expired || is_filtered || (is_step && envelope.delayed.is_none()) {
             self.counts.expired += u64::from(is_expired);
             self.acks.push(tag);
@@ -130,7 +133,7 @@ impl Window {
             self.by_key.entry(key).or_default().push_back(tag);
         }
         self.bytes += HELD_BYTES + message.stored_len() as u64;
-        self.held.insert(tag, Held { message, envelope, key, state: State::Blocked, deliveries: 0 });
+        self.held.insert(tag, Held { message, envelope, key, state: State::Blocked, deliveries: 0, failed_moves: 0 });
         match leaves_in {
             Some(time) => self.set(tag, State::Leaving { at: now.steady.saturating_add(time) }),
             None if is_blocked => {}
@@ -221,7 +224,13 @@ impl Window {
                 (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
                 (None, None) => Destination::Queue(self.queue.name.clone()),
             };
-            Some(Parcel { tag, message: message.clone(), envelope: envelope.clone(), destination })
+            let is_requeued = matches!(destination, Destination::Queue(_));
+            Some(Parcel {
+                tag,
+                message: message.clone(),
+                envelope: Envelope { is_requeued, ..envelope.clone() },
+                destination,
+            })
         };
         tags.into_iter().filter_map(parcel).collect()
     }
@@ -229,6 +238,14 @@ impl Window {
     /// Records whether the broker has confirmed a parcel. If not, it is sent again after a pause.
     pub(crate) fn moved(&mut self, tag: u64, is_confirmed: bool, now: Now) {
         if !is_confirmed {
+            if let Some(Held { envelope, failed_moves, .. }) = self.held.get_mut(&tag) {
+                *failed_moves = failed_moves.saturating_add(1);
+                // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
+                if let Some((_, wake_at)) = envelope.delayed.as_mut().filter(|_| *failed_moves >= MOVE_ATTEMPTS_MAX) {
+                    *wake_at = now.wall;
+                    envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(REFUSED_PAUSE)));
+                }
+            }
             return self.set(tag, State::Leaving { at: now.steady.saturating_add(RETRY_PAUSE) });
         }
         self.counts.dead_lettered += u64::from(self.held.get(&tag).is_some_and(|held| held.envelope.dead.is_some()));

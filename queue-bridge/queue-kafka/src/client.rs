@@ -39,7 +39,7 @@ impl Kafka {
     pub(crate) fn new(settings: KafkaSettings) -> Result<Kafka, String> {
         let clients = Clients::new(settings);
         let producers = clients.producers()?;
-        let topics = Topics::new(clients.clone(), producers.control.clone());
+        let topics = Topics::new(clients.clone(), producers.control.get());
         Ok(Kafka { clients, producers, topics, running: Mutex::default(), dead_indexes: Mutex::default() })
     }
 }

@@ -59,6 +59,10 @@ impl Broker for RabbitMq {
         BackendKind::RabbitMq
     }
 
+    fn blocks_publishers(&self) -> bool {
+        self.control.link.is_blocked()
+    }
+
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError> {
         if topic.starts_with("amq.")
             && self.admin.run(async |connection| layout::lacks_exchange(connection, topic).await).await?
@@ -102,7 +106,7 @@ impl Broker for RabbitMq {
     }
 
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        self.admin.run(async |connection| layout::ensure_subscription(connection, queue).await).await
+        self.admin.run(async |connection| layout::ensure_subscription(connection, queue).await).await.map(drop)
     }
 
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError> {

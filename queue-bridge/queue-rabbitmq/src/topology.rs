@@ -23,11 +23,16 @@ pub(crate) async fn ensure_queue(connection: &Connection, name: &str) -> Result<
 
 /// Counts the messages that wait in a queue; `None` when there is no such queue.
 pub(crate) async fn message_count(connection: &Connection, name: &str) -> Result<Option<u64>, RabbitError> {
+    Ok(look_up(connection, name).await?.map(|queue| queue.message_count().into()))
+}
+
+/// Reads the counts of a queue; `None` when there is no such queue.
+pub(crate) async fn look_up(connection: &Connection, name: &str) -> Result<Option<lapin::Queue>, RabbitError> {
     // On a channel of its own, since a refusal closes it.
     let channel = within("open a channel", connection.create_channel()).await?;
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
     match within("look up the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await {
-        Ok(queue) => Ok(Some(queue.message_count().into())),
+        Ok(queue) => Ok(Some(queue)),
         Err(error) if error.reply_code() == Some(NOT_FOUND) => Ok(None),
         Err(error) => Err(error),
     }

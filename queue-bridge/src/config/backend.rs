@@ -39,7 +39,7 @@ pub struct KafkaConfig {
     /// Partitions of a topic that the queue-bridge creates. Defaults to the broker's num.partitions.
     #[schemars(range(min = 1, max = 1_000))]
     pub partitions: Option<u16>,
-    /// Replicas of a topic that the queue-bridge creates. Defaults to three, or fewer if fewer brokers are up.
+    /// Replicas of a topic that the queue-bridge creates. Defaults to three, or fewer in a smaller cluster.
     #[schemars(range(min = 1, max = 100))]
     pub replication_factor: Option<u16>,
     /// Properties of librdkafka, such as `{ security.protocol: sasl_ssl, sasl.mechanism: PLAIN }`.

@@ -186,6 +186,8 @@ fn failed_attempts_end_in_a_dead_letter_that_can_be_redriven(client: &Client) {
     );
     client.expect_counts([0, 0, 1]);
     assert_eq!(client.request("DELETE", "/subscriptions/billing", &[], &[]).status, 409);
+    // A filter applies to new messages only.
+    client.subscribe(&json!({ "filter": { "exact": { "region": "us" } } }));
     let redriven = client.call("POST", "/subscriptions/billing/dead-letters/redrive", &json!({ "all": true }));
     assert_eq!(redriven, json!({ "count": 1, "ttl_removed": 1 }));
     let again = client.take_one();

@@ -8,7 +8,7 @@ use crate::names::internal;
 use queue_backend::BackendError;
 use queue_engine::limits::SELECTED_MAX;
 use queue_engine::{DeadLetter, DeadReason, PageSize, QueueError, Redriven, Selected};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// What happens to the selected dead letters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,10 +81,38 @@ impl BrokerBackend {
             return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")).into());
         }
         let _alone = self.lock_dead(queue).await;
+        if let (Selected::Sequences(sequences), Fate::Delete) = (which, fate) {
+            let mut scan = self.broker.scan_dead_letters(queue).await?;
+            let checked = self.check_unambiguous(scan.as_mut(), sequences).await;
+            scan.finish().await;
+            checked?;
+        }
         let mut scan = self.broker.scan_dead_letters(queue).await?;
         let taken = self.take_selected(scan.as_mut(), queue, which, fate).await;
         scan.finish().await;
         taken
+    }
+
+    /// Two replicas can give one sequence to different messages. Deleting those takes the sequence once for each.
+    async fn check_unambiguous(&self, scan: &mut dyn DeadLetterScan, sequences: &[u64]) -> Result<(), BackendError> {
+        let mut selected: HashMap<u64, (usize, HashSet<String>)> = HashMap::new();
+        sequences.iter().for_each(|sequence| selected.entry(*sequence).or_default().0 += 1);
+        loop {
+            let batch = scan.next_batch().await?;
+            if batch.is_empty() {
+                return Ok(());
+            }
+            for (DeadLetter { message, .. }, _) in batch.into_iter().map(|received| self.open_dead(received)) {
+                let Some((mentions, ids)) = selected.get_mut(&message.sequence()) else { continue };
+                if ids.insert(message.id().to_owned()) && ids.len() > *mentions {
+                    let sequence = message.sequence();
+                    let message = format!(
+                        "several dead letters have the sequence {sequence}; name it once for each to delete them all"
+                    );
+                    return Err(QueueError::Invalid(message).into());
+                }
+            }
+        }
     }
 
     async fn take_selected(
@@ -117,7 +145,12 @@ impl BrokerBackend {
             if fate == Fate::Redrive {
                 taken.without_ttl += letters.iter().filter(|(_, envelope)| envelope.expires_at.is_some()).count();
                 let again = letters.iter().map(|(message, Envelope { sequence, published_at, .. })| {
-                    let envelope = Envelope { sequence: *sequence, published_at: *published_at, ..Envelope::default() };
+                    let envelope = Envelope {
+                        sequence: *sequence,
+                        published_at: *published_at,
+                        is_requeued: true,
+                        ..Envelope::default()
+                    };
                     (Outgoing { message, envelope }, &destination)
                 });
                 let outcomes = self.send(again.collect()).await;

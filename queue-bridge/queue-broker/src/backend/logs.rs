@@ -56,7 +56,8 @@ impl BrokerBackend {
 
     pub(super) fn report_health(&self) {
         let Some(health) = &self.health else { return };
-        if self.has_started() && self.is_connected() {
+        // Only a replica that is ready gets the pulls that end the blocking.
+        if self.has_started() && (self.is_connected() || self.broker.blocks_publishers()) {
             return health.ready(HEALTH_PART);
         }
         let error = self.startup.borrow().error.clone().map(|error| format!(": {error}")).unwrap_or_default();

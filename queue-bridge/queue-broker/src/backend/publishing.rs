@@ -5,7 +5,7 @@ use crate::broker::{Destination, Outgoing};
 use crate::delays::{Step, next_step};
 use crate::envelope::Envelope;
 use basics::{TenantName, Timestamp};
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use queue_backend::{BackendError, Capability, QueueBackend, Verdicts};
 use queue_engine::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX};
 use queue_engine::{Name, NewMessage, Published, QueueError};
@@ -106,17 +106,57 @@ impl BrokerBackend {
         outcomes
     }
 
+    /// Creates a topic that an operator has deleted, with the bindings of its subscriptions, and sends what it missed.
+    async fn send_to_restored(
+        &self,
+        topic: &str,
+        group: &[Outgoing<'_>],
+        mut outcomes: Vec<Result<(), BackendError>>,
+    ) -> Vec<Result<(), BackendError>> {
+        let queues = Vec::from_iter(self.catalogue.read().subscriptions_of(topic).map(|one| one.queue.clone()));
+        let restored = tokio::try_join!(
+            self.broker.create_topic(topic),
+            try_join_all(queues.iter().map(|queue| self.broker.create_queue(queue)))
+        );
+        let missed = group.iter().zip(&mut outcomes).filter(|(_, outcome)| lacks_topic(outcome));
+        let (again, places): (Vec<_>, Vec<_>) = missed.map(|(outgoing, place)| (outgoing.clone(), place)).unzip();
+        let sent = match restored {
+            Ok(_) => self.broker.publish(&Destination::Topic(topic.to_owned()), &again).await,
+            Err(error) => again.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
+        };
+        for (place, outcome) in places.into_iter().zip(sent) {
+            *place = if lacks_topic(&outcome) {
+                Err(self.kind().unavailable("the topic is being deleted"))
+            } else {
+                outcome
+            };
+        }
+        outcomes
+    }
+
     async fn send_group(
         &self,
         way: Result<&Destination, Step>,
         group: &[Outgoing<'_>],
     ) -> Vec<Result<(), BackendError>> {
         match way {
-            Ok(destination) => self.broker.publish(destination, group).await,
+            Ok(destination) => {
+                let outcomes = self.broker.publish(destination, group).await;
+                match destination {
+                    Destination::Topic(topic) if outcomes.iter().any(lacks_topic) => {
+                        Box::pin(self.send_to_restored(topic, group, outcomes)).await
+                    }
+                    _ => outcomes,
+                }
+            }
             Err(step) => match self.ensure_step(step).await {
                 Ok(()) => self.broker.publish(&Destination::Queue(step.queue().name), group).await,
                 Err(error) => group.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
             },
         }
     }
+}
+
+fn lacks_topic(outcome: &Result<(), BackendError>) -> bool {
+    matches!(outcome, Err(BackendError::Queue(QueueError::NoTopic(_))))
 }

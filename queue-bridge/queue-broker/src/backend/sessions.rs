@@ -198,12 +198,8 @@ impl BrokerBackend {
 
     /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
     async fn send_parcels(&self, parcels: &[Parcel]) -> Vec<Result<(), BackendError>> {
-        let exists = |parcel: &Parcel| {
-            self.catalogue
-                .read()
-                .generation_of(&parcel.destination)
-                .is_some_and(|now| now <= parcel.envelope.generation)
-        };
+        let exists =
+            |parcel: &Parcel| !self.catalogue.read().is_deleted(&parcel.destination, parcel.envelope.generation);
         let mut is_wanted: Vec<bool> = parcels.iter().map(exists).collect();
         // This replica may not have read the latest definitions yet.
         if is_wanted.contains(&false) {
@@ -231,11 +227,8 @@ impl BrokerBackend {
             self.report_health();
             let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
             for session in sessions.iter().filter(|session| session.queue().topic.is_some()) {
-                let is_untouched = session.change(|window, now| {
-                    window.expire(now);
-                    window.is_untouched()
-                });
-                if is_untouched && session.idle_for() > SESSION_IDLE {
+                session.change(|window, now| window.expire(now));
+                if session.is_idle() {
                     session.closing.request();
                 }
             }

@@ -25,3 +25,31 @@ fn stored_records_are_read_and_written_alike() {
     assert_eq!((catalogue.generation_of(&audit), catalogue.next_generation(&audit)), (None, 5));
     assert_eq!(catalogue.subscriptions_of("_shop").count(), 0);
 }
+
+fn catalogue_of(records: &[&str]) -> Catalogue {
+    let mut catalogue = Catalogue::default();
+    for text in records {
+        catalogue.apply(serde_json::from_str::<Record>(text).unwrap().change).unwrap();
+    }
+    catalogue
+}
+
+#[test]
+fn of_two_subscriptions_that_claim_the_backlog_the_first_keeps_it() {
+    let catalogue = catalogue_of(&[RECORDS[1], &RECORDS[1].replace("billing", "audit"), RECORDS[1]]);
+    let takers = catalogue.subscriptions_of("_shop.orders").filter(|one| one.queue.takes_backlog);
+    assert_eq!(Vec::from_iter(takers.map(|one| one.queue.name.as_str())), ["_shop.orders.billing"]);
+}
+
+#[test]
+fn a_destination_counts_as_deleted_only_if_a_record_says_so() {
+    let catalogue = catalogue_of(&RECORDS);
+    for (name, generation, is_deleted) in
+        [("audit", 4, true), ("audit", 5, false), ("billing", 0, true), ("billing", 1, false), ("unknown", 0, false)]
+    {
+        for destination in [Destination::Queue, Destination::DeadLetters] {
+            let destination = destination(format!("_shop.orders.{name}"));
+            assert_eq!(catalogue.is_deleted(&destination, generation), is_deleted, "{destination:?} {generation}");
+        }
+    }
+}

@@ -5,6 +5,7 @@ const NOW: Timestamp = Timestamp(1_800_000_000_123_456_789);
 #[test]
 fn an_envelope_is_read_back_from_its_headers_and_leaves_the_others() {
     let envelope = Envelope {
+        is_requeued: true,
         sequence: 1_800_000_000_000_001,
         published_at: Some(NOW),
         deliver_at: Some(NOW),

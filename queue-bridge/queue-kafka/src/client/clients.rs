@@ -9,7 +9,7 @@ use rdkafka::admin::AdminClient;
 use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::consumer::{Consumer, ConsumerContext, StreamConsumer};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
-use rdkafka::producer::FutureProducer;
+use rdkafka::producer::{FutureProducer, Producer as _};
 use rdkafka::{ClientContext, Offset, TopicPartitionList};
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -80,11 +80,31 @@ impl ClientContext for Reporter {
 impl ConsumerContext for Reporter {}
 
 pub(super) struct Producers {
-    pub(super) messages: FutureProducer<Reporter>,
+    pub(super) messages: Producer,
     /// For the logs, whose records must not wait behind large messages, and for metadata.
-    pub(super) control: FutureProducer<Reporter>,
+    pub(super) control: Producer,
     /// No broker has been reachable since the last record of a log was confirmed.
     pub(super) is_down: Arc<AtomicBool>,
+}
+
+/// An idempotent producer. After a fatal error, such as a gap in its sequence numbers, it is replaced by a new one.
+pub(super) struct Producer {
+    config: ClientConfig,
+    current: Mutex<FutureProducer<Reporter>>,
+    reporter: Reporter,
+}
+
+impl Producer {
+    pub(super) fn get(&self) -> FutureProducer<Reporter> {
+        let mut current = self.current.lock();
+        if let Some((_, reason)) = current.client().fatal_error()
+            && let Ok(new) = self.config.create_with_context(self.reporter.clone())
+        {
+            tracing::warn!(reason = reason.as_str(), "a producer of Kafka failed, and is replaced");
+            drop(OffLoop::new(std::mem::replace(&mut *current, new)));
+        }
+        current.clone()
+    }
 }
 
 /// Validates properties without showing their values.
@@ -121,7 +141,10 @@ impl Clients {
         let mut config = self.config(&PRODUCER_DEFAULTS);
         config.set("acks", "all").set("enable.idempotence", "true");
         let watching = Reporter { is_down: Some(is_down.clone()), ..self.reporter.clone() };
-        let create = |reporter| config.create_with_context(reporter).map_err(|error| error.to_string());
+        let create = |reporter: Reporter| -> Result<Producer, String> {
+            let first = config.create_with_context(reporter.clone()).map_err(|error| error.to_string())?;
+            Ok(Producer { config: config.clone(), current: Mutex::new(first), reporter })
+        };
         Ok(Producers { messages: create(self.reporter.clone())?, control: create(watching)?, is_down })
     }
 

@@ -122,7 +122,7 @@ impl Scan {
             index.offsets.values().min().copied().unwrap_or(0)..index.offsets.values().max().map_or(0, |last| last + 1)
         };
         let reader = RangeReader::new(&kafka.clients, &topic, offsets)?;
-        Ok(Scan { topic, index, reader, producer: kafka.producers.messages.clone(), keys: HashMap::new() })
+        Ok(Scan { topic, index, reader, producer: kafka.producers.messages.get(), keys: HashMap::new() })
     }
 }
 

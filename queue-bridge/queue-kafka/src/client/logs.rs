@@ -15,7 +15,8 @@ use std::sync::atomic::Ordering;
 
 pub(super) async fn append(kafka: &Kafka, log: Log, key: &str, value: &[u8]) -> Result<(), BackendError> {
     let topic = log.name();
-    let sending = kafka.producers.control.send_result(FutureRecord::to(&topic).partition(0).key(key).payload(value));
+    let sending =
+        kafka.producers.control.get().send_result(FutureRecord::to(&topic).partition(0).key(key).payload(value));
     confirmed(sending.map_err(|(error, _)| error)).await.map_err(|error| kafka.clients.write_failed(&error))?;
     kafka.producers.is_down.store(false, Ordering::Relaxed);
     kafka.clients.note_success();

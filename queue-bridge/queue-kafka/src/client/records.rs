@@ -3,7 +3,7 @@
 //! The ordering key is the record's key. Content type and CloudEvents follow the Kafka binding of CloudEvents: the headers
 //! `content-type` and `ce_…`.
 
-use super::clients::Producers;
+use super::clients::{Producers, Reporter};
 use super::topics::Purpose;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -15,7 +15,7 @@ use queue_engine::{HeaderValue, NewMessage};
 use rdkafka::Message;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::message::{BorrowedMessage, Header, Headers, OwnedHeaders};
-use rdkafka::producer::{DeliveryFuture, FutureRecord};
+use rdkafka::producer::{DeliveryFuture, FutureProducer, FutureRecord};
 use service::clock::random_u64;
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
@@ -39,9 +39,9 @@ pub(super) async fn publish(
 ) -> Vec<KafkaResult<()>> {
     let mut failure =
         producers.is_down.load(Ordering::Relaxed).then_some(KafkaError::Global(RDKafkaErrorCode::AllBrokersDown));
-    let mut sent = Vec::with_capacity(messages.len());
+    let (producer, mut sent) = (producers.messages.get(), Vec::with_capacity(messages.len()));
     for (index, outgoing) in messages.iter().enumerate() {
-        let sending = failure.clone().map_or_else(|| send(producers, topic, purpose, outgoing), Err);
+        let sending = failure.clone().map_or_else(|| send(&producer, topic, purpose, outgoing), Err);
         // Later messages must not overtake one that its publisher has to send again.
         if let Err(error @ KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)) = &sending {
             failure = Some(error.clone());
@@ -70,7 +70,12 @@ pub(super) fn lacks_topic(outcome: &KafkaResult<()>) -> bool {
     matches!(code, Some(UnknownTopic | UnknownTopicOrPartition | UnknownPartition))
 }
 
-fn send(producers: &Producers, topic: &str, purpose: Purpose, outgoing: &Outgoing<'_>) -> KafkaResult<DeliveryFuture> {
+fn send(
+    producer: &FutureProducer<Reporter>,
+    topic: &str,
+    purpose: Purpose,
+    outgoing: &Outgoing<'_>,
+) -> KafkaResult<DeliveryFuture> {
     let Outgoing { message, envelope } = outgoing;
     let with = |headers: OwnedHeaders, key: &str, value: &[u8]| headers.insert(Header { key, value: Some(value) });
     let mut headers = OwnedHeaders::new_with_capacity(4 + message.headers.len());
@@ -105,7 +110,7 @@ fn send(producers: &Producers, topic: &str, purpose: Purpose, outgoing: &Outgoin
         key: key.as_deref(),
         ..FutureRecord::<str, [u8]>::to(topic).payload(&message.payload).headers(headers)
     };
-    producers.messages.send_result(record).map_err(|(error, _)| error)
+    producer.send_result(record).map_err(|(error, _)| error)
 }
 
 /// Converts a record. One of a native client without an id gets its place as the id, which stays the same in a redelivery.

@@ -5,7 +5,7 @@ use basics::{ByteSize, KIB};
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_broker::limits::BROKER_DEADLINE;
-use rdkafka::admin::{AdminOptions, NewTopic, ResourceSpecifier, TopicReplication};
+use rdkafka::admin::{AdminOptions, NewTopic, ResourceSpecifier, TopicReplication, TopicResult};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::producer::{FutureProducer, Producer};
 use std::collections::{BTreeMap, HashMap};
@@ -122,25 +122,15 @@ impl Topics {
             return Ok(());
         }
         let settings = &self.clients.settings;
-        let replicas = settings.replication_factor.map_or(broker_count.min(REPLICAS), usize::from);
-        // With one replica in sync, `acks=all` would confirm a message that only one broker has.
-        let in_sync = (replicas >= REPLICAS).then_some(("min.insync.replicas", "2"));
-        let new: Vec<NewTopic<'_>> = missing
-            .iter()
-            .map(|(name, purpose)| NewTopic {
-                name,
-                num_partitions: if *purpose == Purpose::Messages {
-                    settings.partitions.map_or(-1, i32::from)
-                } else {
-                    1
-                },
-                replication: TopicReplication::Fixed(i32::try_from(replicas).unwrap_or(1)),
-                config: purpose.settings().iter().copied().chain(in_sync).collect(),
-            })
-            .collect();
-        let admin = self.clients.admin()?;
-        let created = admin.create_topics(&new, &options());
-        self.all_done(created.await, RDKafkaErrorCode::TopicAlreadyExists, "create the topic")?;
+        let mut created = self.create(&missing, settings.replication_factor.map_or(REPLICAS, usize::from)).await?;
+        // Kafka refuses three replicas only if fewer brokers have ever joined. The URL tells whether more are expected.
+        let replicas = broker_count.max(settings.addresses().len());
+        let is_refused = |result: &TopicResult| matches!(result, Err((_, RDKafkaErrorCode::InvalidReplicationFactor)));
+        if settings.replication_factor.is_none() && replicas < REPLICAS && created.iter().any(is_refused) {
+            tracing::warn!(topic = missing[0].0, replicas, "the cluster is too small for three replicas of a topic");
+            created = self.create(&missing, replicas).await?;
+        }
+        self.all_done(Ok(created), RDKafkaErrorCode::TopicAlreadyExists, "create the topic")?;
         let end = Instant::now() + BROKER_DEADLINE;
         for (topic, _) in missing {
             while !self.look_up(topic).await?.has_leaders {
@@ -151,6 +141,21 @@ impl Topics {
             }
         }
         Ok(())
+    }
+
+    async fn create(&self, topics: &[(&str, Purpose)], replicas: usize) -> Result<Vec<TopicResult>, BackendError> {
+        let partitions = self.clients.settings.partitions.map_or(-1, i32::from);
+        // With one replica in sync, `acks=all` would confirm a message that only one broker has.
+        let in_sync = (replicas >= REPLICAS).then_some(("min.insync.replicas", "2"));
+        let new = Vec::from_iter(topics.iter().map(|(name, purpose)| NewTopic {
+            name,
+            num_partitions: if *purpose == Purpose::Messages { partitions } else { 1 },
+            replication: TopicReplication::Fixed(i32::try_from(replicas).unwrap_or(1)),
+            config: purpose.settings().iter().copied().chain(in_sync).collect(),
+        }));
+        let admin = self.clients.admin()?;
+        let created = admin.create_topics(&new, &options());
+        created.await.map_err(|error| self.clients.failed(&error))
     }
 
     pub(super) async fn delete(&self, topics: &[&str]) -> Result<(), BackendError> {

@@ -5,19 +5,19 @@
 //! consumer ends by closing its connection, never by a cancel.
 //!
 //! The broker sends up to the prefetch whatever their size. When they do not fit into memory, the rest are dropped here
-//! unacknowledged, and fetched again once the session has settled the first ones.
+//! unacknowledged, and fetched again once the session has settled the first ones, or has only slow ones left.
 
 use super::link::guarded;
 use super::{RabbitMq, layout};
 use crate::connection::{close, lost, queued, within};
 use crate::error::RabbitError;
 use crate::properties::{SEQUENCE_HEADER, message_of, sequence_of};
-use crate::topology::message_count;
+use crate::topology::look_up;
 use crate::unreadable::{self, Search};
 use basics::{Clock, Timestamp};
 use futures_util::{FutureExt, StreamExt};
 use lapin::message::Delivery;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
+use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 use queue_backend::BackendError;
@@ -30,6 +30,8 @@ use tokio::time::timeout;
 
 /// How often the queue of unrouted messages is counted until it is empty.
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a session has nothing to lease before it gets the dropped deliveries again.
+const STARVED_AFTER: Duration = Duration::from_secs(2);
 /// Headers that a quorum queue adds to a redelivery.
 const REDELIVERY_HEADERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 
@@ -46,6 +48,9 @@ struct Feed<'s> {
     consumers: Vec<Consumer>,
     /// Whether deliveries are being dropped, and whether one of those had an ordering key.
     dropped: Option<bool>,
+    dropped_tags: Vec<u64>,
+    /// Whether the session had nothing to lease at the last check.
+    was_starved: bool,
     /// The largest payload and the number of messages since the prefetch was last judged.
     largest: usize,
     judged_count: u32,
@@ -69,6 +74,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             unacknowledged,
             consumers,
             dropped: None,
+            dropped_tags: Vec::new(),
+            was_starved: false,
             largest: 0,
             judged_count: 0,
         };
@@ -100,7 +107,13 @@ impl Feed<'_> {
         let (session, queue) = (self.session, self.session.queue());
         let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
         let open = async {
-            layout::ensure_subscription(connection, queue).await?;
+            if !layout::ensure_subscription(connection, queue).await? {
+                session.keep_while_idle();
+                tracing::warn!(
+                    queue = queue.name.as_str(),
+                    "another program declared this queue; if it is a quorum queue, a policy must lift its delivery-limit"
+                );
+            }
             let channel = within("open a channel", connection.create_channel()).await?;
             within("set the prefetch count", channel.basic_qos(self.prefetch, BasicQosOptions::default())).await?;
             self.consume(&channel, backlog.as_deref().unwrap_or(&queue.name)).await?;
@@ -117,6 +130,8 @@ impl Feed<'_> {
         if backlog.is_none() {
             session.opened();
         }
+        let mut starvation_check = tokio::time::interval(STARVED_AFTER);
+        starvation_check.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut lost = std::pin::pin!(lost(connection));
         loop {
             tokio::select! {
@@ -125,13 +140,15 @@ impl Feed<'_> {
                 () = session.acks_due() => self.acknowledge(connection, &channel).await?,
                 batch = next_batch(&mut self.consumers) => self.deliver(batch?),
                 _ = backlog_check.tick(), if backlog.is_some() => {
-                    let left = guarded(connection, message_count(connection, backlog.as_deref().unwrap_or_default())).await?;
-                    if left.unwrap_or(0) == 0 {
+                    let found = guarded(connection, look_up(connection, backlog.as_deref().unwrap_or_default())).await?;
+                    // A replica that hangs still holds messages, which the count leaves out.
+                    if found.is_none_or(|found| found.message_count() == 0 && found.consumer_count() <= 1) {
                         guarded(connection, self.consume(&channel, &queue.name)).await?;
                         backlog = None;
                     }
                     session.opened();
                 }
+                _ = starvation_check.tick(), if self.dropped.is_some() => self.requeue_if_starved(connection, &channel).await?,
                 error = &mut lost => return Err(error),
             }
             if let Some(next) = self.next_prefetch() {
@@ -155,14 +172,32 @@ impl Feed<'_> {
             self.highest_tag = self.highest_tag.max(delivery.delivery_tag);
             (self.largest, self.judged_count) =
                 (self.largest.max(delivery.data.len()), self.judged_count.saturating_add(1));
-            let received = received(self.tag_base, delivery);
+            let (tag, received) = (delivery.delivery_tag, received(self.tag_base, delivery));
             if is_out_of_memory {
+                self.dropped_tags.push(tag);
                 self.dropped = Some(self.dropped == Some(true) || received.message.ordering_key.is_some());
             } else {
                 kept.push(received);
             }
         }
         self.session.deliver(kept);
+    }
+
+    /// Fetches the dropped deliveries again while a long lease or pause keeps the session from becoming empty.
+    async fn requeue_if_starved(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
+        let is_starved = !self.session.has_ready() && !self.session.is_out_of_memory();
+        // Only a used-up prefetch rules out a newer delivery that is on its way, and would overtake the returned ones.
+        let keeps_order = self.dropped == Some(false) || self.unacknowledged.len() >= usize::from(self.prefetch);
+        if !(std::mem::replace(&mut self.was_starved, is_starved) && is_starved && keeps_order) {
+            return Ok(());
+        }
+        (self.dropped, self.was_starved) = (None, false);
+        for tag in std::mem::take(&mut self.dropped_tags) {
+            self.unacknowledged.remove(&tag);
+            let requeue = channel.basic_reject(tag, BasicRejectOptions { requeue: true });
+            guarded(connection, within("take a message back", requeue)).await?;
+        }
+        Ok(())
     }
 
     /// The prefetch of a new connection, when one is due. That has to wait until the session is empty.

@@ -58,10 +58,11 @@ pub(super) async fn ensure_topic(connection: &Connection, topic: &str) -> Result
     Ok(())
 }
 
-/// Ensures the queue of a subscription with its dead letters and its binding, or the queue of a delay step.
-pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+/// Ensures the queue of a subscription with its dead letters and its binding, or the queue of a delay step. Returns false if
+/// another program has declared the subscription's queue.
+pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) -> Result<bool, RabbitError> {
     let Some(topic) = &queue.topic else {
-        return ensure_queue_with(connection, &queue.name, consumed_arguments()).await;
+        return ensure_queue_with(connection, &queue.name, consumed_arguments()).await.map(|()| true);
     };
     let dead_letters = dead_letters(&queue.name);
     let (is_ours, (), ()) = tokio::try_join!(
@@ -78,7 +79,7 @@ pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) 
         )
         .await?;
     }
-    Ok(())
+    Ok(is_ours)
 }
 
 /// Declares a queue, and tells whether it has our arguments. Bindings cannot be read, so this tells whose they are.

@@ -40,6 +40,10 @@ impl Link {
         Ok(connection)
     }
 
+    pub(super) fn is_blocked(&self) -> bool {
+        self.current.lock().as_ref().is_some_and(|open| open.status().connected() && open.status().blocked())
+    }
+
     /// Stops using a connection that has gone silent. It closes when its last user is done.
     pub(super) fn discard(&self, connection: &Arc<Connection>) {
         self.current.lock().take_if(|current| Arc::ptr_eq(current, connection));

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::limits::BROKER_DEADLINE;
 use queue_broker::{Destination, Envelope, Outgoing, Queue};
-use queue_engine::HeaderValue;
+use queue_engine::{HeaderValue, QueueError};
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;
@@ -176,9 +176,6 @@ impl RabbitMq {
             }
         };
         let mut fates = self.send_to(first, &messages).await;
-        if fates.iter().all(|fate| matches!(fate, Fate::NoExchange)) && self.restore(to).await.is_ok() {
-            fates = self.send_to(first, &messages).await;
-        }
         if let Some(unrouted) = &second {
             self.send_unrouted(Target::Queue(unrouted), &messages, &mut fates).await;
         }
@@ -187,9 +184,8 @@ impl RabbitMq {
         }
         let outcome = |fate| match fate {
             Fate::Stored => Ok(()),
-            Fate::Unrouted | Fate::NoExchange => {
-                Err(KIND.unavailable("a queue or an exchange is missing, and cannot be created"))
-            }
+            Fate::NoExchange => Err(QueueError::NoTopic(String::new()).into()),
+            Fate::Unrouted => Err(KIND.unavailable("a queue is missing, and cannot be created")),
             Fate::Suspect(reason) => Err(BackendError::TooLarge { backend: KIND, reason }),
             Fate::Failed(error) => Err(error),
         };
@@ -209,7 +205,7 @@ impl RabbitMq {
             // The next session of a subscription binds its queue.
             Destination::Queue(name) => Queue { name: name.clone(), topic: None, takes_backlog: false, generation: 0 },
         };
-        self.admin.run(async |connection| layout::ensure_subscription(connection, &queue).await).await
+        self.admin.run(async |connection| layout::ensure_subscription(connection, &queue).await).await.map(drop)
     }
 
     /// Sends the messages that no queue has received to another target.

@@ -108,10 +108,10 @@ fn consumers_drain_a_broker_that_blocks_publishers(cluster: &Cluster) {
     // Even a replica that starts now, and so cannot write anything.
     let replica = Replica::start(&cluster.config());
     let client = Client::new(&[replica.address()], "blocked");
+    replica.wait_until_ready();
     drain_until(&client, "19");
     cluster.rabbitmq[0].control(&["set_vm_memory_high_watermark", "0.6"]).unwrap();
     publish_eventually(&client, "after");
-    replica.wait_until_ready();
 }
 
 fn queues_that_an_operator_deletes_are_created_again(cluster: &Cluster) {
@@ -126,4 +126,10 @@ fn queues_that_an_operator_deletes_are_created_again(cluster: &Cluster) {
     client.publish(&[], "kept");
     assert_eq!(drain_until(&client, "kept"), ["kept"]);
     assert_eq!(client.call("GET", "/subscriptions/billing", &Value::Null)["dead_letters"], 1);
+
+    client.call("PUT", "/subscriptions/audit", &json!({}));
+    let delete = r#"rabbit_exchange:delete(rabbit_misc:r(<<"/">>, exchange, <<"deleted">>), false, <<"operator">>)."#;
+    assert_eq!(cluster.rabbitmq[0].control(&["eval", delete]).unwrap().trim(), "ok");
+    client.publish(&[], "for both");
+    assert_eq!(payloads(&[client.take_one(), client.take_from("audit", 1).remove(0)]), ["for both"; 2]);
 }

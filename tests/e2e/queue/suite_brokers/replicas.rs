@@ -105,8 +105,10 @@ fn large_messages_stay_within_the_memory_budget(cluster: &Cluster) {
         }
         let mut numbers: Vec<usize> = Vec::new();
         testkit::eventually("all have been pulled", || {
-            let messages = client.pull_with("billing", &json!({ "max_messages": 8, "wait_ms": 1_000 }));
-            client.ack(&messages);
+            let messages =
+                client.pull_with("billing", &json!({ "max_messages": 8, "wait_ms": 1_000, "lease_ms": 3_600_000 }));
+            // One lease stays open, and must not hold up the other messages.
+            client.ack(&messages[usize::from(key_count == 0 && numbers.is_empty()).min(messages.len())..]);
             numbers.extend(
                 messages.iter().map(|message| message["headers"]["number"].as_str().unwrap().parse::<usize>().unwrap()),
             );
