@@ -22,7 +22,7 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     /// What it is needed for.
     pub(crate) kind: DependencyKind,
-    /// Whether it says `workspace = true`, and nothing else.
+    /// Whether it says `workspace = true`, and nothing else but `optional`.
     pub(crate) is_inherited: bool,
     /// Whether it has the key `package`.
     pub(crate) is_renamed: bool,
@@ -70,7 +70,9 @@ impl Manifest {
             let Some(table) = parent.get(key).and_then(Item::as_table_like) else { continue };
             for (name, item) in table.iter() {
                 let offset = table.key(name).and_then(|key| key.span()).map_or(0, |span| span.start);
-                let has_one_key = item.as_table_like().is_some_and(|keys| keys.len() == 1);
+                let has_one_key = item
+                    .as_table_like()
+                    .is_some_and(|keys| keys.iter().filter(|(key, _)| *key != "optional").count() == 1);
                 found.push(Dependency {
                     name: name.to_owned(),
                     kind,

@@ -54,7 +54,10 @@ pub(super) fn used(tree: &Tree) -> Vec<Finding> {
         let has_product = own.iter().any(|file| !file.is_test);
         for dependency in member.manifest.dependencies() {
             let path = format!("{}::", dependency.name.replace('-', "_"));
-            let users: Vec<_> = own.iter().filter(|file| has_path(&file.code, &path)).collect();
+            // A crate that is named only for its features.
+            let unnamed = format!("use {} as _;", path.trim_end_matches("::"));
+            let users: Vec<_> =
+                own.iter().filter(|file| has_path(&file.code, &path) || file.code.contains(&unnamed)).collect();
             let message = if users.is_empty() {
                 format!("no code uses `{}`; remove the line", dependency.name)
             } else if has_product && dependency.kind == DependencyKind::Product && users.iter().all(|file| file.is_test)
