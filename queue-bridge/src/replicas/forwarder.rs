@@ -43,6 +43,7 @@ pub(crate) struct Forwarder {
 }
 
 /// Where a request is handled.
+#[expect(clippy::large_enum_variant, reason = "it is only returned, and the large variant is the usual one")]
 pub(crate) enum Routed {
     /// This replica is the owner.
     Here(Request<Body>),
@@ -93,8 +94,8 @@ impl Forwarder {
             all.extend(subscriptions.iter_mut().map(|view| (&*tenant, &*name, view)));
         }
         for some in all.chunks_mut(OWNERS_ASKED_AT_ONCE) {
-            let fill_in = |(tenant, topic, view): &'_ mut (_, _, &mut SubscriptionView)| {
-                let id = SubscriptionRef { tenant: *tenant, topic: *topic, subscription: &view.name }.to_id();
+            let fill_in = |(tenant, topic, view): &'_ mut (&_, &_, &mut SubscriptionView)| {
+                let id = SubscriptionRef { tenant, topic, subscription: &view.name }.to_id();
                 async move { self.counts(id.as_ref(), now).await }
             };
             let counts = try_join_all(some.iter_mut().map(fill_in)).await?;

@@ -260,8 +260,9 @@ fn many_consumers_process_each_message_once(client: &Client) {
             scope.spawn(|| {
                 eventually("all are processed", || {
                     let messages = client.pull_with("billing", &json!({ "max_messages": 25, "wait_ms": 200 }));
-                    let fails =
-                        |message: &Value| message["data"].as_u64().unwrap() % 10 == 0 && message["attempt"] == 1;
+                    let fails = |message: &Value| {
+                        message["data"].as_u64().unwrap().is_multiple_of(10) && message["attempt"] == 1
+                    };
                     let (failed, processed): (Vec<Value>, Vec<Value>) = messages.into_iter().partition(fails);
                     assert!(
                         client.try_settle(&failed, &json!({ "action": "nack" })).iter().all(|result| result == "done")

@@ -92,7 +92,7 @@ impl BrokerBackend {
     pub(super) async fn send(&self, messages: Vec<(Outgoing<'_>, &Destination)>) -> Vec<Result<(), BackendError>> {
         let now = self.environment.clock.now();
         let mut outcomes: Vec<_> = messages.iter().map(|_| Err(BackendError::Internal)).collect();
-        let mut groups: BTreeMap<Result<&Destination, Step>, (Vec<usize>, Vec<Outgoing<'_>>)> = BTreeMap::new();
+        let mut groups: BTreeMap<_, (Vec<usize>, Vec<Outgoing<'_>>)> = BTreeMap::new();
         for (index, (mut outgoing, destination)) in messages.into_iter().enumerate() {
             let step = next_step(&mut outgoing.envelope, destination, now);
             let (indexes, group) = groups.entry(step.map_or(Ok(destination), Err)).or_default();

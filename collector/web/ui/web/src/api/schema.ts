@@ -12,45 +12,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: calls between services */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Milliseconds since 1970. */
-                    endTs?: string;
-                    /** @description Milliseconds before that. */
-                    lookback?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Pairs of services. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["JaegerDependency"][];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_dependencies"];
         put?: never;
         post?: never;
         delete?: never;
@@ -72,42 +34,7 @@ export interface paths {
          * The Model Context Protocol, for agents
          * @description Stateless streamable HTTP: each JSON-RPC request gets one JSON response. All tools are read-only.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": unknown;
-                };
-            };
-            responses: {
-                /** @description The JSON-RPC response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": unknown;
-                    };
-                };
-                /** @description A notification was accepted. */
-                202: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["call_mcp"];
         delete?: never;
         options?: never;
         head?: never;
@@ -122,43 +49,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: the operations of a service, with their span kinds */
-        get: {
-            parameters: {
-                query: {
-                    service: string;
-                    spanKind?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The operations. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["JaegerOperation"][];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_operations"];
         put?: never;
         post?: never;
         delete?: never;
@@ -175,39 +66,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: the services that have spans */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_services"];
         put?: never;
         post?: never;
         delete?: never;
@@ -224,41 +83,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: the operations of a service */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    service: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_operation_names"];
         put?: never;
         post?: never;
         delete?: never;
@@ -275,56 +100,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: searches traces */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    limit?: string;
-                    maxDuration?: string;
-                    minDuration?: string;
-                    operation?: string;
-                    service?: string;
-                    /** @description In microseconds since 1970. */
-                    start?: string;
-                    /** @description `name:value`. May be repeated. */
-                    tag?: string[];
-                    /** @description A JSON object of names and values. May be repeated. */
-                    tags?: string[];
-                    /** @description Returns this trace instead of searching. May be repeated. */
-                    traceID?: string[];
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The traces. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["JaegerTrace"][];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_jaeger_traces"];
         put?: never;
         post?: never;
         delete?: never;
@@ -341,43 +117,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger: one trace */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The trace. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["JaegerTrace"][];
-                            /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
-                            errors: components["schemas"]["JaegerError"][] | null;
-                            /** Format: uint32 */
-                            limit: number;
-                            /** Format: uint32 */
-                            offset: number;
-                            /** Format: uint */
-                            total: number;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_jaeger_trace"];
         put?: never;
         post?: never;
         delete?: never;
@@ -395,65 +135,9 @@ export interface paths {
         };
         get?: never;
         /** Prometheus: removes deleted samples from disk now */
-        put: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        put: operations["clean_prometheus_tombstones_by_put"];
         /** Prometheus: removes deleted samples from disk now */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["clean_prometheus_tombstones"];
         delete?: never;
         options?: never;
         head?: never;
@@ -469,127 +153,9 @@ export interface paths {
         };
         get?: never;
         /** Prometheus: deletes the samples of series */
-        put: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: null;
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description A parameter is invalid, or the selector matches only computed series. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        put: operations["delete_prometheus_series_by_put"];
         /** Prometheus: deletes the samples of series */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: null;
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description A parameter is invalid, or the selector matches only computed series. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["delete_prometheus_series"];
         delete?: never;
         options?: never;
         head?: never;
@@ -604,42 +170,7 @@ export interface paths {
             cookie?: never;
         };
         /** Alerts with their rules, silences and receivers */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Leaves out rules, silences and receivers. */
-                    brief?: boolean;
-                    /** @description Only alerts and rules that have all of these words in their name, labels, annotations or query. */
-                    find?: string;
-                    /** @description Maximum number of alerts per state: 50 by default, at most 5,000. */
-                    limit?: number;
-                    /** @description The id of an alert that is always listed, with its `deliveries`. */
-                    open?: string;
-                    /** @description Only the alerts of this service: by their label `service`, `service_name` or `job`, or else by their rule's query. */
-                    service?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The alerts of the caller's tenant. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Alerting"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_alerting_overview"];
         put?: never;
         post?: never;
         delete?: never;
@@ -659,43 +190,7 @@ export interface paths {
          * The values of a search rule over a time range
          * @description Each value covers one window. Records are counted by their timestamp.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Defaults to now. */
-                    end?: string;
-                    /** @description The labels of an alert, as a JSON object. Only that alert's series is returned. */
-                    labels?: string;
-                    /** @description The search of a rule. Omit the last `where` to include values below the threshold. */
-                    q?: string;
-                    /** @description `logs` by default, or `spans`. */
-                    signal?: string;
-                    /** @description RFC 3339, or `-1h`. Without a range: the last hour. */
-                    start?: string;
-                    /** @description The window of the rule, up to 31 days; 300 by default. */
-                    window_seconds?: number;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description One series for each group of the search. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchCurves"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_rule_curves"];
         put?: never;
         post?: never;
         delete?: never;
@@ -712,61 +207,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: active alerts */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["ActiveAlerts"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_alerts"];
         put?: never;
         post?: never;
         delete?: never;
@@ -786,28 +227,7 @@ export interface paths {
          * Alertmanagers and webhooks, and the alerts they refused
          * @description Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.
          */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description All receivers. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["AlertReceiverList"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_alert_receivers"];
         put?: never;
         post?: never;
         delete?: never;
@@ -829,28 +249,7 @@ export interface paths {
          * Retries refused alerts
          * @description Each alert is sent to the receiver that refused it. An alert that is refused again is kept, with the new reason.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The requests are queued. */
-                202: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RetriedAlerts"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        post: operations["retry_refused_alerts"];
         delete?: never;
         options?: never;
         head?: never;
@@ -870,30 +269,7 @@ export interface paths {
          * Backs up all data on the collector's own disk
          * @description The backup holds everything acknowledged before the request, for all tenants. It is made of hard links in `backups` in the data directory, so it takes almost no time or space. `outrigger data backup DIR` calls this and moves the result.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The backup is complete and durable. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Backup"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["create_backup"];
         delete?: never;
         options?: never;
         head?: never;
@@ -908,28 +284,7 @@ export interface paths {
             cookie?: never;
         };
         /** The cache-proxies that this collector can reach */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The entries of `collector.bridges.caches`, or else the one in this process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["BridgeList"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_caches"];
         put?: never;
         post?: never;
         delete?: never;
@@ -949,38 +304,7 @@ export interface paths {
          * The most used keys of a cache
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Maximum number of keys: up to 100, and 10 by default. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_hot_cache_keys"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1000,38 +324,7 @@ export interface paths {
          * The type, TTL and value of a key
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The whole key, such as `user:7`. */
-                    key?: string;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["inspect_cache_key"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1051,35 +344,7 @@ export interface paths {
          * Statistics of a cache since start-up: counts, memory, namespaces and latency
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_cache_overview"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1096,29 +361,7 @@ export interface paths {
             cookie?: never;
         };
         /** The collectors that share the bucket */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The collectors, with their state and stored data. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Collectors"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_collectors"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1140,44 +383,7 @@ export interface paths {
          * Adopts a collector that has left
          * @description This collector then seals, expires and deletes the other one's data, also after restarts. A collector that has not stopped cleanly is first watched for up to 15 seconds. `outrigger data adopt NAME --url URL` calls this.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Adopts the collector even if it is running, has a longer retention, or has unpublished or unreadable data.
-                         * @default false
-                         */
-                        force?: boolean;
-                        /** @description The name of the collector in the bucket. */
-                        name: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The collector is adopted. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Adoption"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["adopt_collector"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1194,120 +400,7 @@ export interface paths {
         get?: never;
         put?: never;
         /** Compares two summaries of a service */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        new: {
-                            /** @description The query for its records and spans. */
-                            q: string;
-                            /**
-                             * Format: uint64
-                             * @description Its log records; counted only if it has no requests.
-                             */
-                            records: number;
-                            steps: {
-                                /** @description How many observations were stored, and how many they stand for. */
-                                all: [
-                                    number,
-                                    number
-                                ];
-                                callee: string;
-                                /** @description The same, by the number of calls in a request. */
-                                calls: [
-                                    number,
-                                    [
-                                        number,
-                                        number
-                                    ]
-                                ][];
-                                failed: [
-                                    number,
-                                    number
-                                ];
-                                /** @description The name of a call, or the shape of a message. */
-                                name: string;
-                                /** @description The observations that did not fail, by their duration. */
-                                nanos: [
-                                    number,
-                                    [
-                                        number,
-                                        number
-                                    ]
-                                ][];
-                                operation: string;
-                                /** @enum {string} */
-                                role: "request" | "own" | "call" | "warning" | "error";
-                            }[];
-                        };
-                        old: {
-                            /** @description The query for its records and spans. */
-                            q: string;
-                            /**
-                             * Format: uint64
-                             * @description Its log records; counted only if it has no requests.
-                             */
-                            records: number;
-                            steps: {
-                                /** @description How many observations were stored, and how many they stand for. */
-                                all: [
-                                    number,
-                                    number
-                                ];
-                                callee: string;
-                                /** @description The same, by the number of calls in a request. */
-                                calls: [
-                                    number,
-                                    [
-                                        number,
-                                        number
-                                    ]
-                                ][];
-                                failed: [
-                                    number,
-                                    number
-                                ];
-                                /** @description The name of a call, or the shape of a message. */
-                                name: string;
-                                /** @description The observations that did not fail, by their duration. */
-                                nanos: [
-                                    number,
-                                    [
-                                        number,
-                                        number
-                                    ]
-                                ][];
-                                operation: string;
-                                /** @enum {string} */
-                                role: "request" | "own" | "call" | "warning" | "error";
-                            }[];
-                        };
-                    };
-                };
-            };
-            responses: {
-                /** @description The significant changes. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Diff"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["compare_service_summaries"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1322,48 +415,7 @@ export interface paths {
             cookie?: never;
         };
         /** Summarises a service over a time range, for a comparison */
-        get: {
-            parameters: {
-                query: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string;
-                    /** @description The attribute that holds the version, by default `service.version`. */
-                    field?: string;
-                    /** @description The service. */
-                    service: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description Only this version. */
-                    version?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Counts of the service's requests, calls and log messages. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SideAnswer"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["summarize_service"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1383,46 +435,7 @@ export interface paths {
          * Problems detected in a time range
          * @description The range is compared with an equally long period before it, of at least an hour. Each finding has counts and a query `q` for its records. Problems that also occur in the baseline are not reported. `faults` come from spans, `patterns` from log records, `releases` from both.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum number of findings of each kind; the most significant are kept. */
-                    limit?: number;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The findings, earliest first; ongoing faults come before the others. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Findings"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_findings"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1442,28 +455,7 @@ export interface paths {
          * Lists forwarding destinations and their refused requests
          * @description Refused requests are kept in the data directory for 30 days, up to 256 MiB per route.
          */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description All routes. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ForwardStatus"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_forwarding_status"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1485,32 +477,7 @@ export interface paths {
          * Retries the refused requests of a destination
          * @description The requests are sent after those in flight. A request that is refused again is kept, with the new reason.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description Required: a name from `collector.forward`. */
-                    destination?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The requests are queued. */
-                202: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RetriedRequests"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        post: operations["retry_forwarding"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1528,53 +495,7 @@ export interface paths {
          * Whether a new version is worse than the previous one
          * @description Compares failures, durations and calls for each operation, messages of level warn or above, and what callers saw. Polling does not cause false alarms. The status is 200 for every verdict.
          */
-        get: {
-            parameters: {
-                query: {
-                    /** @description The old version; by default the one that ran last. */
-                    against?: string;
-                    /** @description Evaluates the gate as of this time. */
-                    at?: string;
-                    /** @description The attribute that holds the version, by default `service.version`. Any other needs `since`. */
-                    field?: string;
-                    /**
-                     * @description The length of the evaluation period, such as `10m`. Until it ends, the only possible verdict is `worse`.
-                     *     Defaults to all time since the deployment.
-                     */
-                    for?: string;
-                    /** @description The service; `checkout.prod` where several namespaces have that name. */
-                    service: string;
-                    /** @description When the new version was deployed: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours. */
-                    since?: string;
-                    /**
-                     * @description The new version. Without it, `since` divides new from old; without both, the newest version is judged if an older one
-                     *     runs beside it.
-                     */
-                    version?: string;
-                    /** @description The initial period to ignore. Defaults to a fifth of `for`, up to one minute. */
-                    warm_up?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The verdict and the changes. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Gate"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["check_gate"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1596,51 +517,7 @@ export interface paths {
          * The deployment gate as a Flagger webhook
          * @description A hook of the type `rollback` sets `succeed_on: worse`, since Flagger rolls back when that hook succeeds.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /** @description The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that returns 200, `no_worse` or `worse`. */
-                        metadata?: {
-                            [key: string]: unknown;
-                        } | null;
-                        /** @description The name of the Canary. It is the service unless `metadata` names one. */
-                        name: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The verdict matches `succeed_on`, by default `no_worse`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Gate"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The verdict does not match; Flagger shows this text in its events. */
-                412: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain": string;
-                    };
-                };
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["check_gate_for_flagger"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1655,29 +532,7 @@ export interface paths {
             cookie?: never;
         };
         /** The incident file that this server shows */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The server was started by `outrigger incident open`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["IncidentSummary"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_incident"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1697,45 +552,7 @@ export interface paths {
          * Saves a time range as an incident file
          * @description The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` opens it in the web UI. A range that exceeds the timeout or memory limit of one query is refused.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A one-line description of the incident. */
-                    about?: string;
-                    /** @description The end of the range, exclusive; now by default. */
-                    end?: string;
-                    /** @description Does not mask tokens, passwords, card numbers and resident numbers. */
-                    keep_secrets?: boolean;
-                    /** @description Comma-separated fields whose values are masked. */
-                    mask?: string;
-                    /** @description The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end by default. */
-                    start?: string;
-                    /** @description The time zone for times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description The page to open: a path below `/ui/` with its query. The services of the range by default. */
-                    view?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The file: a tar archive, compressed with zstd. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/zstd": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["export_incident"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1752,29 +569,7 @@ export interface paths {
             cookie?: never;
         };
         /** The loss ledger: received = stored + rejected + dropped + in_flight */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The caller's tenant, or all tenants with scope admin. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Ingest"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_loss_ledger"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1794,42 +589,7 @@ export interface paths {
          * Instrumentation problems, and how to fix them
          * @description Log records and spans are checked within the range; metrics as they are now.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description For the caller's tenant; at most 20 services for each problem. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["AdviceList"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_ingestion_advice"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1849,29 +609,7 @@ export interface paths {
          * The newest refused requests, and how to fix each
          * @description At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example for a missing token, is listed under the tenant `default`.
          */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Newest first: those of the caller's tenant, or of all tenants with scope admin. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RefusedRequests"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_refused_requests"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1888,143 +626,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the values of a label */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_label_values"];
         put?: never;
         /**
          * Prometheus: the values of a label
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_label_values_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2039,139 +647,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: label names */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_labels"];
         put?: never;
         /**
          * Prometheus: label names
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_labels_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2189,60 +671,7 @@ export interface paths {
          * What a selection has in common
          * @description Compares a selection with the other matches of `q`. Select by `selected`, by `selected_start` and `selected_end`, by both, or by `slowest`. The fields that `selected` names are left out.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum length of each list of fields in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /** @description The query that selects among the matches of `q`. */
-                    selected?: string;
-                    /** @description Selects only records that start before this time. */
-                    selected_end?: string;
-                    /** @description Selects only records that start at or after this time. */
-                    selected_start?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /**
-                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
-                     *     other spans of that operation. Cannot be combined with another selection.
-                     */
-                    slowest?: boolean;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values that set the selection apart, with counts on both sides. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Compared"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["compare_logs"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2259,43 +688,7 @@ export interface paths {
             cookie?: never;
         };
         /** The records around one record */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Maximum number of records after it. */
-                    after?: number;
-                    /** @description Maximum number of records before it. */
-                    before?: number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The `id` of the record. */
-                    id?: string;
-                    /** @description `stream`: only records with the same resource and scope. */
-                    of?: "stream" | "all";
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The record and its neighbours, regardless of the range of any search. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Context"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_log_context"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2317,100 +710,7 @@ export interface paths {
          * Deletes the matching records
          * @description Once the response is sent, the records appear in no result, even after a crash. They are removed from disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
-                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
-                         *     `cut_short`.
-                         * @default false
-                         */
-                        partial?: boolean;
-                        /**
-                         * @description The records to delete; `*` for all. Pipes are not allowed.
-                         * @default
-                         */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                    "application/x-www-form-urlencoded": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
-                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
-                         *     `cut_short`.
-                         * @default false
-                         */
-                        partial?: boolean;
-                        /**
-                         * @description The records to delete; `*` for all. Pipes are not allowed.
-                         * @default
-                         */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description What was deleted, or would be deleted in a dry run. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DeleteAnswer"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["delete_logs"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2428,61 +728,7 @@ export interface paths {
          * All matching records, newest first, as NDJSON or CSV
          * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that is interrupted without a reason has failed. At most 64 run at once, 16 per tenant.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
-                     *     service, body, trace_id, span_id, attributes and resource.
-                     */
-                    columns?: string;
-                    /** @description `next` of an export or a search, to continue after it. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string;
-                    format?: "ndjson" | "csv";
-                    /** @description Maximum number of records; all by default. */
-                    limit?: number;
-                    /** @description The query, in the search language. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
-                     *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
-                     */
-                    raw?: boolean;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/x-ndjson": string;
-                        "text/csv": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["export_logs"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2502,51 +748,7 @@ export interface paths {
          * The most frequent values of a field
          * @description Counts are exact, like those of the pipe `top`. Records without the field are not counted.
          */
-        get: {
-            parameters: {
-                query: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
-                    field: string;
-                    /** @description Maximum number of values in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values, most frequent first; ties are ordered by value. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["FieldValues"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_log_field_values"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2563,51 +765,7 @@ export interface paths {
             cookie?: never;
         };
         /** Fields of the matching records: names, types, counts */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum number of fields in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /** @description How many of the newest matching records are sampled. */
-                    sample?: number;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The fields, most common first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Fields"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_log_fields"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2624,52 +782,7 @@ export interface paths {
             cookie?: never;
         };
         /** Counts of matching records, by time and level */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /**
-                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
-                     *     divided into about 60 buckets of a round width.
-                     */
-                    interval?: string;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Histogram"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_log_histogram"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2689,54 +802,7 @@ export interface paths {
          * Patterns of the matching messages, with trends
          * @description A pattern is a message in which `<_>` replaces UUIDs and words with digits.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /**
-                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
-                     *     into about 30 buckets of a round width.
-                     */
-                    interval?: string;
-                    /** @description Maximum number of patterns in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The patterns, most frequent first. Without `end` the range ends now. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Patterns"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_log_patterns"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2756,152 +822,13 @@ export interface paths {
          * Records, processed by pipes
          * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                     *     of a record of this collector. Not supported with pipes.
-                     */
-                    after?: string | number;
-                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description By default, the Accept header decides; the default is `json`. */
-                    format?: "json" | "ndjson";
-                    /**
-                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                     *     default.
-                     */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
-                    why?: boolean;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["QueryAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["query_logs"];
         put?: never;
         /**
          * A query, with the parameters as a JSON object
          * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                         *     of a record of this collector. Not supported with pipes.
-                         * @default null
-                         */
-                        after?: (string | number) | null;
-                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                        cursor?: string | null;
-                        /**
-                         * @description The end of the range, exclusive; open by default.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                         * @default null
-                         */
-                        explain?: boolean | null;
-                        /**
-                         * @description By default, the Accept header decides; the default is `json`.
-                         * @enum {string|null}
-                         */
-                        format?: "json" | "ndjson" | null;
-                        /**
-                         * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                         *     default.
-                         * @default null
-                         */
-                        limit?: number | null;
-                        /**
-                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
-                         * @default
-                         */
-                        q?: string;
-                        /**
-                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                         *     the last hour.
-                         */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                        tz?: string | null;
-                        /**
-                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                         * @default null
-                         */
-                        why?: boolean | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["QueryAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["query_logs_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2916,149 +843,10 @@ export interface paths {
             cookie?: never;
         };
         /** Records, newest first by (time, sequence) */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                     *     of a record of this collector. Not supported with pipes.
-                     */
-                    after?: string | number;
-                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description By default, the Accept header decides; the default is `json`. */
-                    format?: "json" | "ndjson";
-                    /**
-                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                     *     default.
-                     */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
-                    why?: boolean;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_logs"];
         put?: never;
         /** Records, with the parameters as a JSON object */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                         *     of a record of this collector. Not supported with pipes.
-                         * @default null
-                         */
-                        after?: (string | number) | null;
-                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                        cursor?: string | null;
-                        /**
-                         * @description The end of the range, exclusive; open by default.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                         * @default null
-                         */
-                        explain?: boolean | null;
-                        /**
-                         * @description By default, the Accept header decides; the default is `json`.
-                         * @enum {string|null}
-                         */
-                        format?: "json" | "ndjson" | null;
-                        /**
-                         * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                         *     default.
-                         * @default null
-                         */
-                        limit?: number | null;
-                        /**
-                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
-                         * @default
-                         */
-                        q?: string;
-                        /**
-                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                         *     the last hour.
-                         */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                        tz?: string | null;
-                        /**
-                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                         * @default null
-                         */
-                        why?: boolean | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["search_logs_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3083,39 +871,7 @@ export interface paths {
          *
          *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
-                    after?: string;
-                    /** @description The query, in the search language. Empty matches every record. */
-                    q?: string;
-                };
-                header?: {
-                    /** @description The `id` of the last event received; overrides `after`. */
-                    "Last-Event-ID"?: string;
-                };
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The stream; it ends with the process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/event-stream": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["tail_logs"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3132,68 +888,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: type, help and unit of metrics */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Only this metric. */
-                    metric?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: components["schemas"]["MetricMetadata"][];
-                            };
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["get_prometheus_metadata"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3215,80 +910,7 @@ export interface paths {
          * Deletes the samples and exemplars of the matching series
          * @description Once the response is sent, the samples appear in no result, even after a crash. They are removed from disk within minutes. Samples that arrive later are stored as usual.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /** @description A series selector, such as `http_requests_total{job="test"}`. */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                    "application/x-www-form-urlencoded": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /** @description A series selector, such as `http_requests_total{job="test"}`. */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description What was deleted, or would be deleted in a dry run. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SeriesDeleteAnswer"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["delete_metrics"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3306,41 +928,7 @@ export interface paths {
          * Finds names by prefix, tolerating typos
          * @description Topics need the scope `queue` as well, and cache namespaces the scope `cache`.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`. */
-                    kind?: string;
-                    /** @description Maximum number of names, from 1 to 500; 20 by default. */
-                    limit?: string;
-                    /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
-                    parent?: string;
-                    /** @description The text to complete, up to 256 bytes. Without it the most frequent names are listed. */
-                    q?: string;
-                    /** @description Only names that occur in this signal: `logs`, `spans` or `metrics`. */
-                    signal?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names that match, best first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Names"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["find_names"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3357,26 +945,7 @@ export interface paths {
             cookie?: never;
         };
         /** This document */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description OpenAPI 3.1. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": unknown;
-                    };
-                };
-            };
-        };
+        get: operations["get_openapi_document"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3393,135 +962,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: an instant query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus"];
         put?: never;
         /**
          * Prometheus: an instant query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3536,135 +983,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the exemplars of a query's series */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["SeriesExemplars"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus_exemplars"];
         put?: never;
         /**
          * Prometheus: the exemplars of a query's series
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["SeriesExemplars"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_exemplars_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3679,143 +1004,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: a range query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
-                    step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus_range"];
         put?: never;
         /**
          * Prometheus: a range query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
-                    step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_range_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3830,28 +1025,7 @@ export interface paths {
             cookie?: never;
         };
         /** The queue-bridges that this collector can reach */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The entries of `collector.bridges.queues`, or else the one in this process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["BridgeList"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_queues"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3871,35 +1045,7 @@ export interface paths {
          * The topics of a queue, with their subscriptions
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_queue_topics"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3919,42 +1065,7 @@ export interface paths {
          * A page of the dead letters of a subscription
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The first sequence. */
-                    from?: string;
-                    /** @description Maximum number of dead letters: up to 1,000, and 100 by default. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_dead_letters"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3976,43 +1087,7 @@ export interface paths {
          * Deletes dead letters, selected by `all`, `sequences` or `reason`
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        [key: string]: unknown;
-                    };
-                };
-            };
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["delete_dead_letters"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4032,43 +1107,7 @@ export interface paths {
          * Redrives dead letters, selected by `all`, `sequences` or `reason`
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    bridge: string;
-                    topic: string;
-                    subscription: string;
-                };
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        [key: string]: unknown;
-                    };
-                };
-            };
-            responses: {
-                /** @description The bridge's response. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            [key: string]: unknown;
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["redrive_dead_letters"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4083,74 +1122,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: rules and their state */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description `alert` or `record`. */
-                    type?: string;
-                    /** @description Only rules of this name; may be repeated. */
-                    "rule_name[]"?: string;
-                    /** @description Only groups of this name; may be repeated. */
-                    "rule_group[]"?: string;
-                    /** @description Only groups of this file; may be repeated. */
-                    "file[]"?: string;
-                    /** @description Only rules whose own labels match this selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description `true` leaves out the active alerts. */
-                    exclude_alerts?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["RuleGroups"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_rules"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4172,60 +1144,7 @@ export interface paths {
          * Backtests alerting rules against stored data
          * @description Shows when the alerts would have fired. Nothing is sent or stored.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /** @description The end of the range; now by default. */
-                        end?: string | null;
-                        /** @description Rule files, up to 1 MiB together. */
-                        files?: {
-                            name: string;
-                            text: string;
-                        }[];
-                        /**
-                         * Format: uint
-                         * @description The `next` of the previous response. Send its range too.
-                         * @default 0
-                         */
-                        first?: number;
-                        /** @description The evaluation interval of groups without their own; `1m` by default. */
-                        interval?: string | null;
-                        /**
-                         * @description How far back from now, such as `30d`. Cannot be combined with `start` or `end`. The default range is the last
-                         *     hour.
-                         */
-                        since?: string | null;
-                        /** @description The start of the range: RFC 3339, or `-1h`. */
-                        start?: string | null;
-                        /** @description The shortest time between two evaluations, for a faster and coarser result. */
-                        step?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description The alerts of some or all alerting rules. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RulesCheck"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["backtest_rules"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4240,37 +1159,7 @@ export interface paths {
             cookie?: never;
         };
         /** The saved rules of the caller's tenant, as a rule file */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The name of a rule that is about to be saved, for `receivers`. */
-                    name?: string;
-                    /** @description The service of that rule. */
-                    service?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The rules, and the receivers that a new rule would notify. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SavedRuleFile"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_saved_rules"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4292,56 +1181,7 @@ export interface paths {
          * Saves a search as an alerting rule
          * @description The rule is durable before the response is sent, and is evaluated from then on.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * Format: uint32
-                         * @description The threshold: the alert fires while more records than this match within the window.
-                         */
-                        above: number;
-                        /** @description The alert name. */
-                        name: string;
-                        /** @description A search without pipes. */
-                        q: string;
-                        /**
-                         * @description The `service` label of the alert.
-                         * @default
-                         */
-                        service?: string;
-                        /** @enum {string} */
-                        signal: "logs" | "spans";
-                        /** Format: uint16 */
-                        window_minutes: number;
-                    };
-                };
-            };
-            responses: {
-                /** @description The rule is saved. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RuleName"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["save_rule"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4358,39 +1198,7 @@ export interface paths {
         get?: never;
         put?: never;
         /** Removes a saved rule */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        name: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The rule is removed, and its alert is resolved. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["RuleName"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["remove_saved_rule"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4405,143 +1213,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the labels of the matching series */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_series"];
         put?: never;
         /**
          * Prometheus: the labels of the matching series
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_series_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4559,47 +1237,7 @@ export interface paths {
          * Requests, errors and durations of each service
          * @description A request is a span of kind server or consumer, or a span without a parent. A sidecar's span is one only if the service itself reports none for it. `q` selects spans.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The services. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Services"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_services"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4616,47 +1254,7 @@ export interface paths {
             cookie?: never;
         };
         /** The service graph */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Services, with the databases, caches, queues and servers that they call. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ServiceGraph"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_service_graph"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4673,54 +1271,7 @@ export interface paths {
             cookie?: never;
         };
         /** Requests, errors and durations of each service over time */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /**
-                     * @description The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. By default, the range is
-                     *     divided into about 60 buckets of a round width. Whole minutes are the fastest.
-                     */
-                    interval?: string;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /** @description Only this service, and each of its `operations` too. This is faster than a condition in `q`. */
-                    service?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Where a service and its sidecar both report, the one that saw more requests counts. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["ServiceSeries"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_service_series"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4737,49 +1288,7 @@ export interface paths {
             cookie?: never;
         };
         /** Requests, errors and durations of each operation of a service */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path: {
-                    service: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The operations; each of their spans counts as a request. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Operations"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_service_operations"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4796,85 +1305,18 @@ export interface paths {
             cookie?: never;
         };
         /** The current session and the available sign-in methods */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The session of the request's cookie. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SessionState"];
-                    };
-                };
-            };
-        };
+        get: operations["get_session"];
         put?: never;
         /**
          * Signs in with a token
          * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /** @description A token with the scope `query`. */
-                        token: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The session has begun, and its cookie is set. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SignedIn"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        post: operations["sign_in_with_token"];
         /**
          * Signs out
          * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
-        delete: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The session has ended on the server. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        delete: operations["sign_out"];
         options?: never;
         head?: never;
         patch?: never;
@@ -4888,30 +1330,7 @@ export interface paths {
             cookie?: never;
         };
         /** The OpenID Connect callback */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The authorization code. */
-                    code?: string;
-                    /** @description The state of the sign-in. */
-                    state?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Redirects to the URL where the sign-in began. */
-                303: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                404: components["responses"]["Error"];
-            };
-        };
+        get: operations["finish_oidc_sign_in"];
         put?: never;
         post?: never;
         delete?: never;
@@ -4933,42 +1352,7 @@ export interface paths {
          * Begins a sign-in at the identity provider
          * @description For the collector's web UI only: `Origin` must match. Other clients send a token instead.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Asks the provider to show its login form even if the user is already signed in there.
-                         * @default false
-                         */
-                        other_account?: boolean;
-                        /** @description The address below `/ui/` to show after the sign-in. */
-                        return_to: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The provider's login page, or the web UI at its public URL. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["LoginPage"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["begin_oidc_sign_in"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4983,31 +1367,7 @@ export interface paths {
             cookie?: never;
         };
         /** The active silences of the caller's tenant */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Silences created here and in the Alertmanagers, ordered by end time. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SilenceList"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_silences"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5029,60 +1389,7 @@ export interface paths {
          * Creates a silence
          * @description The silence is durable before the response is sent, and is then copied to each Alertmanager.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /** @description The author. Required without authentication; otherwise the name of the credential is used. */
-                        by?: string | null;
-                        /** @description The duration of the silence, such as `4h`, up to 90 days. Set either this or `until`. */
-                        for?: string | null;
-                        /** @description An alert is silenced if all matchers match. At least one must not match an empty value. */
-                        matchers: {
-                            /**
-                             * @description `false` negates the matcher.
-                             * @default true
-                             */
-                            isEqual?: boolean;
-                            /**
-                             * @description Whether the value is a regular expression (RE2), which must match the whole label.
-                             * @default false
-                             */
-                            isRegex?: boolean;
-                            name: string;
-                            value: string;
-                        }[];
-                        reason: string;
-                        /** @description The end time, in RFC 3339. */
-                        until?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description The silence is in effect. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["AddedSilence"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["create_silence"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5099,39 +1406,7 @@ export interface paths {
         get?: never;
         put?: never;
         /** Ends a silence now */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        id: string;
-                    };
-                };
-            };
-            responses: {
-                /** @description The silence has ended. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SilenceId"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["end_silence"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5149,60 +1424,7 @@ export interface paths {
          * What a selection has in common
          * @description Compares a selection with the other matches of `q`. Select by `selected`, by `selected_start` and `selected_end`, by both, or by `slowest`. The fields that `selected` names are left out.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum length of each list of fields in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /** @description The query that selects among the matches of `q`. */
-                    selected?: string;
-                    /** @description Selects only records that start before this time. */
-                    selected_end?: string;
-                    /** @description Selects only records that start at or after this time. */
-                    selected_start?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /**
-                     * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
-                     *     other spans of that operation. Cannot be combined with another selection.
-                     */
-                    slowest?: boolean;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values that set the selection apart, with counts on both sides. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Compared"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["compare_spans"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5219,43 +1441,7 @@ export interface paths {
             cookie?: never;
         };
         /** The records around one record */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Maximum number of records after it. */
-                    after?: number;
-                    /** @description Maximum number of records before it. */
-                    before?: number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The `id` of the record. */
-                    id?: string;
-                    /** @description `stream`: only records with the same resource and scope. */
-                    of?: "stream" | "all";
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The record and its neighbours, regardless of the range of any search. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Context"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_span_context"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5277,100 +1463,7 @@ export interface paths {
          * Deletes the matching records
          * @description Once the response is sent, the records appear in no result, even after a crash. They are removed from disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
-                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
-                         *     `cut_short`.
-                         * @default false
-                         */
-                        partial?: boolean;
-                        /**
-                         * @description The records to delete; `*` for all. Pipes are not allowed.
-                         * @default
-                         */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                    "application/x-www-form-urlencoded": {
-                        /**
-                         * @description Only counts the matches.
-                         * @default false
-                         */
-                        dry_run?: boolean;
-                        /**
-                         * @description The end of the range, exclusive.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
-                         *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
-                         *     `cut_short`.
-                         * @default false
-                         */
-                        partial?: boolean;
-                        /**
-                         * @description The records to delete; `*` for all. Pipes are not allowed.
-                         * @default
-                         */
-                        q: string;
-                        /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset. */
-                        tz?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description What was deleted, or would be deleted in a dry run. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DeleteAnswer"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["delete_spans"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5385,49 +1478,7 @@ export interface paths {
             cookie?: never;
         };
         /** Counts of spans, by time and duration */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970. */
-                    interval?: string;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Exact counts, in six duration buckets per power of ten. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SpanDurations"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_span_durations"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5447,61 +1498,7 @@ export interface paths {
          * All matching records, newest first, as NDJSON or CSV
          * @description The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that is interrupted without a reason has failed. At most 64 run at once, 16 per tenant.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
-                     *     service, body, trace_id, span_id, attributes and resource.
-                     */
-                    columns?: string;
-                    /** @description `next` of an export or a search, to continue after it. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string;
-                    format?: "ndjson" | "csv";
-                    /** @description Maximum number of records; all by default. */
-                    limit?: number;
-                    /** @description The query, in the search language. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
-                     *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
-                     */
-                    raw?: boolean;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/x-ndjson": string;
-                        "text/csv": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["export_spans"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5521,51 +1518,7 @@ export interface paths {
          * The most frequent values of a field
          * @description Counts are exact, like those of the pipe `top`. Records without the field are not counted.
          */
-        get: {
-            parameters: {
-                query: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
-                    field: string;
-                    /** @description Maximum number of values in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values, most frequent first; ties are ordered by value. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["FieldValues"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_span_field_values"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5582,51 +1535,7 @@ export interface paths {
             cookie?: never;
         };
         /** Fields of the matching records: names, types, counts */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum number of fields in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /** @description How many of the newest matching records are sampled. */
-                    sample?: number;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The fields, most common first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Fields"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_span_fields"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5643,52 +1552,7 @@ export interface paths {
             cookie?: never;
         };
         /** Counts of matching records, by time and level */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /**
-                     * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
-                     *     divided into about 60 buckets of a round width.
-                     */
-                    interval?: string;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Histogram"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_span_histogram"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5708,54 +1572,7 @@ export interface paths {
          * Patterns of the matching messages, with trends
          * @description A pattern is a message in which `<_>` replaces UUIDs and words with digits.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /**
-                     * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
-                     *     into about 30 buckets of a round width.
-                     */
-                    interval?: string;
-                    /** @description Maximum number of patterns in the response. */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The patterns, most frequent first. Without `end` the range ends now. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Patterns"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_span_patterns"];
         put?: never;
         post?: never;
         delete?: never;
@@ -5775,152 +1592,13 @@ export interface paths {
          * Records, processed by pipes
          * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                     *     of a record of this collector. Not supported with pipes.
-                     */
-                    after?: string | number;
-                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description By default, the Accept header decides; the default is `json`. */
-                    format?: "json" | "ndjson";
-                    /**
-                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                     *     default.
-                     */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
-                    why?: boolean;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["QueryAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["query_spans"];
         put?: never;
         /**
          * A query, with the parameters as a JSON object
          * @description `q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                         *     of a record of this collector. Not supported with pipes.
-                         * @default null
-                         */
-                        after?: (string | number) | null;
-                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                        cursor?: string | null;
-                        /**
-                         * @description The end of the range, exclusive; open by default.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                         * @default null
-                         */
-                        explain?: boolean | null;
-                        /**
-                         * @description By default, the Accept header decides; the default is `json`.
-                         * @enum {string|null}
-                         */
-                        format?: "json" | "ndjson" | null;
-                        /**
-                         * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                         *     default.
-                         * @default null
-                         */
-                        limit?: number | null;
-                        /**
-                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
-                         * @default
-                         */
-                        q?: string;
-                        /**
-                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                         *     the last hour.
-                         */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                        tz?: string | null;
-                        /**
-                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                         * @default null
-                         */
-                        why?: boolean | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["QueryAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["query_spans_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5935,149 +1613,10 @@ export interface paths {
             cookie?: never;
         };
         /** Records, newest first by (time, sequence) */
-        get: {
-            parameters: {
-                query?: {
-                    /**
-                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                     *     of a record of this collector. Not supported with pipes.
-                     */
-                    after?: string | number;
-                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                    cursor?: string;
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description By default, the Accept header decides; the default is `json`. */
-                    format?: "json" | "ndjson";
-                    /**
-                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                     *     default.
-                     */
-                    limit?: number;
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
-                    why?: boolean;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_spans"];
         put?: never;
         /** Records, with the parameters as a JSON object */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        /**
-                         * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
-                         *     of a record of this collector. Not supported with pipes.
-                         * @default null
-                         */
-                        after?: (string | number) | null;
-                        /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
-                        cursor?: string | null;
-                        /**
-                         * @description The end of the range, exclusive; open by default.
-                         * @default null
-                         */
-                        end?: (string | number) | null;
-                        /**
-                         * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                         * @default null
-                         */
-                        explain?: boolean | null;
-                        /**
-                         * @description By default, the Accept header decides; the default is `json`.
-                         * @enum {string|null}
-                         */
-                        format?: "json" | "ndjson" | null;
-                        /**
-                         * Format: uint
-                         * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
-                         *     default.
-                         * @default null
-                         */
-                        limit?: number | null;
-                        /**
-                         * @description The query, in the search language, up to 16 KiB. Empty matches every record.
-                         * @default
-                         */
-                        q?: string;
-                        /**
-                         * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                         *     the last hour.
-                         */
-                        since?: string | null;
-                        /**
-                         * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                         * @default null
-                         */
-                        start?: (string | number) | null;
-                        /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                        tz?: string | null;
-                        /**
-                         * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                         * @default null
-                         */
-                        why?: boolean | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["SearchAnswer"];
-                        "application/x-ndjson": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["search_spans_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -6102,39 +1641,7 @@ export interface paths {
          *
          *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
-                    after?: string;
-                    /** @description The query, in the search language. Empty matches every record. */
-                    q?: string;
-                };
-                header?: {
-                    /** @description The `id` of the last event received; overrides `after`. */
-                    "Last-Event-ID"?: string;
-                };
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The stream; it ends with the process. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/event-stream": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["tail_spans"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6151,61 +1658,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the version of this API */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["BuildInfo"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["get_prometheus_build_info"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6222,51 +1675,7 @@ export interface paths {
             cookie?: never;
         };
         /** Traces with a matching span */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The end of the range, exclusive; open by default. */
-                    end?: string | number;
-                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
-                    explain?: boolean;
-                    /** @description Maximum number of traces in the response. */
-                    limit?: number;
-                    /** @description `slowest` returns the longest matches of the whole range. */
-                    order?: "newest" | "slowest";
-                    /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
-                    q?: string;
-                    /**
-                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
-                     *     the last hour.
-                     */
-                    since?: string;
-                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                    start?: string | number;
-                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
-                    tz?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The traces. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Traces"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_traces"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6283,36 +1692,7 @@ export interface paths {
             cookie?: never;
         };
         /** One trace with its logs, regardless of its age */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Lists each resource and scope once, in `sources`; spans refer to them by index. */
-                    compact?: boolean;
-                };
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The trace's spans and log records, oldest first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Trace"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_trace"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6329,33 +1709,7 @@ export interface paths {
             cookie?: never;
         };
         /** The path of a request, step by step */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The trace, the traces that it links to, and the traces that link to it. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Journey"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_trace_journey"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6372,106 +1726,15 @@ export interface paths {
             cookie?: never;
         };
         /** The saved views of the caller's tenant */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description All views, by name. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Views"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_views"];
         put?: never;
         /**
          * Saves, replaces or renames a view
          * @description A view is a named web UI path, shared within a tenant. It is durable before the response is sent.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody: {
-                content: {
-                    "application/json": {
-                        name: string;
-                        /** @description As in the address bar, from `/ui/` on: `/ui/logs?q=level%3Aerror&since=1h`. A relative range stays relative. */
-                        path: string;
-                        /**
-                         * @description The view that this one replaces: the same name to overwrite it, another to rename it. Without this, a name that is
-                         *     taken is refused.
-                         */
-                        replaces?: string | null;
-                    };
-                };
-            };
-            responses: {
-                /** @description All views, including this one. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Views"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                413: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        post: operations["save_view"];
         /** Deletes a view */
-        delete: {
-            parameters: {
-                query: {
-                    /** @description The name of the view. */
-                    name: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The remaining views. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["Views"];
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                500: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        delete: operations["delete_view"];
         options?: never;
         head?: never;
         patch?: never;
@@ -6485,43 +1748,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger v3: the operations of a service */
-        get: {
-            parameters: {
-                query: {
-                    service: string;
-                    spanKind?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The operations. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Why the result is incomplete. */
-                            error?: {
-                                /** Format: uint16 */
-                                httpCode: number;
-                                message: string;
-                            } | null;
-                            operations: components["schemas"]["JaegerOperation"][];
-                            /** @description Names the collectors whose spans may be missing. */
-                            warnings?: string[];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_operations_v3"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6538,39 +1765,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger v3: the services that have spans */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Why the result is incomplete. */
-                            error?: {
-                                /** Format: uint16 */
-                                httpCode: number;
-                                message: string;
-                            } | null;
-                            services: string[];
-                            /** @description Names the collectors whose spans may be missing. */
-                            warnings?: string[];
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_jaeger_services_v3"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6587,55 +1782,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger v3: searches traces */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A JSON object of names and values. */
-                    "query.attributes"?: string;
-                    "query.duration_max"?: string;
-                    "query.duration_min"?: string;
-                    "query.operation_name"?: string;
-                    /** @description Maximum number of traces; also read as `query.num_traces`. */
-                    "query.search_depth"?: string;
-                    "query.service_name"?: string;
-                    "query.start_time_max"?: string;
-                    /** @description RFC 3339. */
-                    "query.start_time_min"?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The spans of the matching traces. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Why the result is incomplete. */
-                            error?: {
-                                /** Format: uint16 */
-                                httpCode: number;
-                                message: string;
-                            } | null;
-                            result: {
-                                /** @description As in OTLP's JSON. */
-                                resourceSpans: unknown[];
-                            };
-                            /** @description Names the collectors whose spans may be missing. */
-                            warnings?: string[];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_jaeger_traces_v3"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6652,46 +1799,7 @@ export interface paths {
             cookie?: never;
         };
         /** Jaeger v3: one trace */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The spans of the trace. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Why the result is incomplete. */
-                            error?: {
-                                /** Format: uint16 */
-                                httpCode: number;
-                                message: string;
-                            } | null;
-                            result: {
-                                /** @description As in OTLP's JSON. */
-                                resourceSpans: unknown[];
-                            };
-                            /** @description Names the collectors whose spans may be missing. */
-                            warnings?: string[];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_jaeger_trace_v3"];
         put?: never;
         post?: never;
         delete?: never;
@@ -6708,121 +1816,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: a field's values in the newest lines */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 by default. */
-                    line_limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedValues"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_detected_field_values"];
         put?: never;
         /**
          * Loki: a field's values in the newest lines
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 by default. */
-                    line_limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedValues"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_detected_field_values_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -6837,117 +1837,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the fields of the newest lines */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 by default. */
-                    line_limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedFields"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_detected_fields"];
         put?: never;
         /**
          * Loki: the fields of the newest lines
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description How many of the newest lines are examined; 1,000 by default. */
-                    line_limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedFields"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_detected_fields_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -6962,109 +1858,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the labels of streams, and how many values each has */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedLabels"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_detected_labels"];
         put?: never;
         /**
          * Loki: the labels of streams, and how many values each has
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DetectedLabels"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_detected_labels_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7079,91 +1879,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the limits that Logs Drilldown asks for */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DrilldownSettings"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["get_loki_drilldown_limits"];
         put?: never;
         /**
          * Loki: the limits that Logs Drilldown asks for
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["DrilldownSettings"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["get_loki_drilldown_limits_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7178,109 +1900,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: statistics for a selector */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["LokiStats"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["get_loki_stats"];
         put?: never;
         /**
          * Loki: statistics for a selector
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["LokiStats"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["get_loki_stats_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7295,133 +1921,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: bytes by labels */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description Comma-separated labels to group by; those of the selector by default. */
-                    targetLabels?: string;
-                    /** @description `series`, or `labels` for one result for each label's name. */
-                    aggregateBy?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiVolumes"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["get_loki_volume"];
         put?: never;
         /**
          * Loki: bytes by labels
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description Comma-separated labels to group by; those of the selector by default. */
-                    targetLabels?: string;
-                    /** @description `series`, or `labels` for one result for each label's name. */
-                    aggregateBy?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiVolumes"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["get_loki_volume_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7436,137 +1942,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: bytes by labels and time */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description Comma-separated labels to group by; those of the selector by default. */
-                    targetLabels?: string;
-                    /** @description `series`, or `labels` for one result for each label's name. */
-                    aggregateBy?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiVolumes"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["get_loki_volume_range"];
         put?: never;
         /**
          * Loki: bytes by labels and time
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description Comma-separated labels to group by; those of the selector by default. */
-                    targetLabels?: string;
-                    /** @description `series`, or `labels` for one result for each label's name. */
-                    aggregateBy?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiVolumes"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["get_loki_volume_range_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7581,121 +1963,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the labels of streams */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_labels_legacy"];
         put?: never;
         /**
          * Loki: the labels of streams
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_labels_legacy_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7710,125 +1984,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: a label's values */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_label_values"];
         put?: never;
         /**
          * Loki: a label's values
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_label_values_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7843,121 +2005,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the labels of streams */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_labels"];
         put?: never;
         /**
          * Loki: the labels of streams
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_labels_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -7972,125 +2026,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: patterns */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiPattern"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_patterns"];
         put?: never;
         /**
          * Loki: patterns
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A LogQL selector, with or without stages; every record by default. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiPattern"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_patterns_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8105,113 +2047,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: an instant query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The LogQL query. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["query_loki"];
         put?: never;
         /**
          * Loki: an instant query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The LogQL query. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["query_loki_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8226,133 +2068,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: a range query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The LogQL query. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
-                    direction?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiRangeResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["query_loki_range"];
         put?: never;
         /**
          * Loki: a range query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The LogQL query. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
-                    step?: string;
-                    /** @description Maximum number of results. */
-                    limit?: string;
-                    /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
-                    direction?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["LokiRangeResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["query_loki_range_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8367,125 +2089,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the matching streams */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["list_loki_series"];
         put?: never;
         /**
          * Loki: the matching streams
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description Like `start`, and exclusive; now by default. */
-                    end?: string;
-                    /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
-                    since?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["list_loki_series_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8500,91 +2110,13 @@ export interface paths {
             cookie?: never;
         };
         /** Loki: the version of this API */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["LokiBuildInfo"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["get_loki_build_info"];
         put?: never;
         /**
          * Loki: the version of this API
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Loki's format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["LokiBuildInfo"];
-                    };
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        post: operations["get_loki_build_info_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8602,51 +2134,7 @@ export interface paths {
          * Loki: live tail
          * @description Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another collector begins to be missing, a message names it in `warnings`.
          */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The LogQL query. */
-                    query?: string;
-                    /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
-                    start?: string;
-                    /** @description How many stored lines are sent first, the newest since `start`; 100 by default. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The connection is upgraded to a WebSocket. */
-                101: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description A parameter or the query is invalid, or not supported. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain; charset=utf-8": string;
-                    };
-                };
-            };
-        };
+        get: operations["tail_loki"];
         put?: never;
         post?: never;
         delete?: never;
@@ -8663,32 +2151,7 @@ export interface paths {
             cookie?: never;
         };
         /** The latest value of each series that services sent, for scraping */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. Prometheus' protobuf format with native histograms, if the Accept header asks for it. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/openmetrics-text": string;
-                        "application/vnd.google.protobuf": string;
-                        "text/plain": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["scrape_fleet_metrics"];
         put?: never;
         post?: never;
         delete?: never;
@@ -8706,65 +2169,9 @@ export interface paths {
         };
         get?: never;
         /** Prometheus: removes deleted samples from disk now */
-        put: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        put: operations["clean_prometheus_tombstones_prefixed_by_put"];
         /** Prometheus: removes deleted samples from disk now */
-        post: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["clean_prometheus_tombstones_prefixed"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8780,127 +2187,9 @@ export interface paths {
         };
         get?: never;
         /** Prometheus: deletes the samples of series */
-        put: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: null;
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description A parameter is invalid, or the selector matches only computed series. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        put: operations["delete_prometheus_series_prefixed_by_put"];
         /** Prometheus: deletes the samples of series */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: null;
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description Done. */
-                204: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content?: never;
-                };
-                /** @description A parameter is invalid, or the selector matches only computed series. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The request timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["delete_prometheus_series_prefixed"];
         delete?: never;
         options?: never;
         head?: never;
@@ -8915,61 +2204,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: active alerts */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["ActiveAlerts"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_alerts_prefixed"];
         put?: never;
         post?: never;
         delete?: never;
@@ -8986,143 +2221,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the values of a label */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_label_values_prefixed"];
         put?: never;
         /**
          * Prometheus: the values of a label
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path: {
-                    name: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_label_values_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -9137,139 +2242,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: label names */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_labels_prefixed"];
         put?: never;
         /**
          * Prometheus: label names
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: string[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_labels_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -9284,68 +2263,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: type, help and unit of metrics */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description Only this metric. */
-                    metric?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: components["schemas"]["MetricMetadata"][];
-                            };
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["get_prometheus_metadata_prefixed"];
         put?: never;
         post?: never;
         delete?: never;
@@ -9362,135 +2280,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: an instant query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus_prefixed"];
         put?: never;
         /**
          * Prometheus: an instant query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339; now by default. */
-                    time?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -9505,135 +2301,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the exemplars of a query's series */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["SeriesExemplars"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus_exemplars_prefixed"];
         put?: never;
         /**
          * Prometheus: the exemplars of a query's series
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["SeriesExemplars"][];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_exemplars_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -9648,143 +2322,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: a range query */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
-                    step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["query_prometheus_range_prefixed"];
         put?: never;
         /**
          * Prometheus: a range query
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description The PromQL expression. */
-                    query?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
-                    step?: string;
-                    /** @description How long a series keeps the value of its last sample; 5m by default. */
-                    lookback_delta?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["QueryResult"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["query_prometheus_range_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -9799,74 +2343,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: rules and their state */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description `alert` or `record`. */
-                    type?: string;
-                    /** @description Only rules of this name; may be repeated. */
-                    "rule_name[]"?: string;
-                    /** @description Only groups of this name; may be repeated. */
-                    "rule_group[]"?: string;
-                    /** @description Only groups of this file; may be repeated. */
-                    "file[]"?: string;
-                    /** @description Only rules whose own labels match this selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description `true` leaves out the active alerts. */
-                    exclude_alerts?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["RuleGroups"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_rules_prefixed"];
         put?: never;
         post?: never;
         delete?: never;
@@ -9883,143 +2360,13 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the labels of the matching series */
-        get: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["list_prometheus_series_prefixed"];
         put?: never;
         /**
          * Prometheus: the labels of the matching series
          * @description The parameters may also be sent as a form.
          */
-        post: {
-            parameters: {
-                query?: {
-                    /** @description A series selector; may be repeated. */
-                    "match[]"?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    start?: string;
-                    /** @description Seconds since 1970, or RFC 3339. */
-                    end?: string;
-                    /** @description Maximum number of results; 0 for no limit. */
-                    limit?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: {
-                                [key: string]: string;
-                            }[];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        post: operations["list_prometheus_series_prefixed_by_post"];
         delete?: never;
         options?: never;
         head?: never;
@@ -10034,61 +2381,7 @@ export interface paths {
             cookie?: never;
         };
         /** Prometheus: the version of this API */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The result, in Prometheus' format. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            data: components["schemas"]["BuildInfo"];
-                            infos?: string[];
-                            /** @description Always `success`. */
-                            status: string;
-                            warnings?: string[];
-                        };
-                    };
-                };
-                /** @description A parameter is invalid. */
-                400: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                /** @description The query cannot be evaluated. */
-                422: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-                /** @description The query timed out, or the collector is overloaded. */
-                503: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": components["schemas"]["PrometheusError"];
-                    };
-                };
-            };
-        };
+        get: operations["get_prometheus_build_info_prefixed"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10105,28 +2398,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: tests the connection */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description `echo` */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "text/plain": string;
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["ping_tempo"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10143,20 +2415,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["query_tempo_metrics"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10173,20 +2432,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["query_tempo_metrics_range"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10203,48 +2449,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: searches traces */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    /** @description Maximum number of traces. */
-                    limit?: string;
-                    maxDuration?: string;
-                    /** @description The minimum duration of the trace, such as `100ms`. */
-                    minDuration?: string;
-                    /** @description A query in TraceQL. */
-                    q?: string;
-                    /** @description Maximum number of spans returned per trace. */
-                    spss?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
-                    start?: string;
-                    /** @description Pairs in logfmt. Some span of the trace must contain each value (case-insensitive). */
-                    tags?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The traces, newest first. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            metrics: components["schemas"]["TempoProgress"];
-                            traces: components["schemas"]["TempoTrace"][];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["search_tempo_traces"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10261,45 +2466,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: the values of an attribute */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    /** @description Maximum number of values, or of names in each scope. */
-                    limit?: string;
-                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
-                    q?: string;
-                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
-                    scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
-                    start?: string;
-                };
-                header?: never;
-                path: {
-                    tag: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            metrics: components["schemas"]["TempoProgress"];
-                            tagValues: string[];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_tempo_tag_values"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10316,43 +2483,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: the names of attributes */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    /** @description Maximum number of values, or of names in each scope. */
-                    limit?: string;
-                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
-                    q?: string;
-                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
-                    scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
-                    start?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            metrics: components["schemas"]["TempoProgress"];
-                            tagNames: string[];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_tempo_tags"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10369,32 +2500,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: the version of this API */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The version. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            branch: string;
-                            revision: string;
-                            version: string;
-                        };
-                    };
-                };
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_tempo_build_info"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10411,37 +2517,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo: one trace */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description OTLP's `resourceSpans`, with ids in base64. */
-                            batches: unknown[];
-                        };
-                        "application/protobuf": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_tempo_trace"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10458,45 +2534,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo v2: the values of a TraceQL attribute */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    /** @description Maximum number of values, or of names in each scope. */
-                    limit?: string;
-                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
-                    q?: string;
-                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
-                    scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
-                    start?: string;
-                };
-                header?: never;
-                path: {
-                    tag: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The values with their types. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            metrics: components["schemas"]["TempoProgress"];
-                            tagValues: components["schemas"]["TempoValue"][];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_tempo_tag_values_v2"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10513,43 +2551,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo v2: the names of attributes, by scope */
-        get: {
-            parameters: {
-                query?: {
-                    end?: string;
-                    /** @description Maximum number of values, or of names in each scope. */
-                    limit?: string;
-                    /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
-                    q?: string;
-                    /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
-                    scope?: string;
-                    /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
-                    start?: string;
-                };
-                header?: never;
-                path?: never;
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The names. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            metrics: components["schemas"]["TempoProgress"];
-                            scopes: components["schemas"]["TempoScope"][];
-                        };
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["list_tempo_tags_v2"];
         put?: never;
         post?: never;
         delete?: never;
@@ -10566,41 +2568,7 @@ export interface paths {
             cookie?: never;
         };
         /** Tempo v2: one trace */
-        get: {
-            parameters: {
-                query?: never;
-                header?: never;
-                path: {
-                    trace_id: string;
-                };
-                cookie?: never;
-            };
-            requestBody?: never;
-            responses: {
-                /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
-                200: {
-                    headers: {
-                        [name: string]: unknown;
-                    };
-                    content: {
-                        "application/json": {
-                            /** @description Why spans are missing. */
-                            message?: string | null;
-                            /** @description `PARTIAL` when spans are missing. */
-                            status?: string | null;
-                            /** @description Contains OTLP's `resourceSpans`, with ids in base64. */
-                            trace: unknown;
-                        };
-                        "application/protobuf": string;
-                    };
-                };
-                400: components["responses"]["Error"];
-                401: components["responses"]["Error"];
-                403: components["responses"]["Error"];
-                404: components["responses"]["Error"];
-                503: components["responses"]["Error"];
-            };
-        };
+        get: operations["get_tempo_trace_v2"];
         put?: never;
         post?: never;
         delete?: never;
@@ -13373,4 +5341,8211 @@ export interface components {
     pathItems: never;
 }
 export type $defs = Record<string, never>;
-export type operations = Record<string, never>;
+export interface operations {
+    list_jaeger_dependencies: {
+        parameters: {
+            query?: {
+                /** @description Milliseconds since 1970. */
+                endTs?: string;
+                /** @description Milliseconds before that. */
+                lookback?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Pairs of services. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["JaegerDependency"][];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    call_mcp: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": unknown;
+            };
+        };
+        responses: {
+            /** @description The JSON-RPC response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": unknown;
+                };
+            };
+            /** @description A notification was accepted. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_jaeger_operations: {
+        parameters: {
+            query: {
+                service: string;
+                spanKind?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The operations. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["JaegerOperation"][];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_jaeger_services: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_jaeger_operation_names: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                service: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_jaeger_traces: {
+        parameters: {
+            query?: {
+                end?: string;
+                limit?: string;
+                maxDuration?: string;
+                minDuration?: string;
+                operation?: string;
+                service?: string;
+                /** @description In microseconds since 1970. */
+                start?: string;
+                /** @description `name:value`. May be repeated. */
+                tag?: string[];
+                /** @description A JSON object of names and values. May be repeated. */
+                tags?: string[];
+                /** @description Returns this trace instead of searching. May be repeated. */
+                traceID?: string[];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The traces. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["JaegerTrace"][];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_jaeger_trace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The trace. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["JaegerTrace"][];
+                        /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
+                        errors: components["schemas"]["JaegerError"][] | null;
+                        /** Format: uint32 */
+                        limit: number;
+                        /** Format: uint32 */
+                        offset: number;
+                        /** Format: uint */
+                        total: number;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    clean_prometheus_tombstones_by_put: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    clean_prometheus_tombstones: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    delete_prometheus_series_by_put: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: null;
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A parameter is invalid, or the selector matches only computed series. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    delete_prometheus_series: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: null;
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A parameter is invalid, or the selector matches only computed series. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    get_alerting_overview: {
+        parameters: {
+            query?: {
+                /** @description Leaves out rules, silences and receivers. */
+                brief?: boolean;
+                /** @description Only alerts and rules that have all of these words in their name, labels, annotations or query. */
+                find?: string;
+                /** @description Maximum number of alerts per state: 50 by default, at most 5,000. */
+                limit?: number;
+                /** @description The id of an alert that is always listed, with its `deliveries`. */
+                open?: string;
+                /** @description Only the alerts of this service: by their label `service`, `service_name` or `job`, or else by their rule's query. */
+                service?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The alerts of the caller's tenant. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Alerting"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_rule_curves: {
+        parameters: {
+            query?: {
+                /** @description Defaults to now. */
+                end?: string;
+                /** @description The labels of an alert, as a JSON object. Only that alert's series is returned. */
+                labels?: string;
+                /** @description The search of a rule. Omit the last `where` to include values below the threshold. */
+                q?: string;
+                /** @description `logs` by default, or `spans`. */
+                signal?: string;
+                /** @description RFC 3339, or `-1h`. Without a range: the last hour. */
+                start?: string;
+                /** @description The window of the rule, up to 31 days; 300 by default. */
+                window_seconds?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One series for each group of the search. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchCurves"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_prometheus_alerts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["ActiveAlerts"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_alert_receivers: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All receivers. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AlertReceiverList"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    retry_refused_alerts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The requests are queued. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RetriedAlerts"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    create_backup: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The backup is complete and durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Backup"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_caches: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entries of `collector.bridges.caches`, or else the one in this process. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BridgeList"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    list_hot_cache_keys: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of keys: up to 100, and 10 by default. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    inspect_cache_key: {
+        parameters: {
+            query?: {
+                /** @description The whole key, such as `user:7`. */
+                key?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_cache_overview: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_collectors: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The collectors, with their state and stored data. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Collectors"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    adopt_collector: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Adopts the collector even if it is running, has a longer retention, or has unpublished or unreadable data.
+                     * @default false
+                     */
+                    force?: boolean;
+                    /** @description The name of the collector in the bucket. */
+                    name: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The collector is adopted. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Adoption"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    compare_service_summaries: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    new: {
+                        /** @description The query for its records and spans. */
+                        q: string;
+                        /**
+                         * Format: uint64
+                         * @description Its log records; counted only if it has no requests.
+                         */
+                        records: number;
+                        steps: {
+                            /** @description How many observations were stored, and how many they stand for. */
+                            all: [
+                                number,
+                                number
+                            ];
+                            callee: string;
+                            /** @description The same, by the number of calls in a request. */
+                            calls: [
+                                number,
+                                [
+                                    number,
+                                    number
+                                ]
+                            ][];
+                            failed: [
+                                number,
+                                number
+                            ];
+                            /** @description The name of a call, or the shape of a message. */
+                            name: string;
+                            /** @description The observations that did not fail, by their duration. */
+                            nanos: [
+                                number,
+                                [
+                                    number,
+                                    number
+                                ]
+                            ][];
+                            operation: string;
+                            /** @enum {string} */
+                            role: "request" | "own" | "call" | "warning" | "error";
+                        }[];
+                    };
+                    old: {
+                        /** @description The query for its records and spans. */
+                        q: string;
+                        /**
+                         * Format: uint64
+                         * @description Its log records; counted only if it has no requests.
+                         */
+                        records: number;
+                        steps: {
+                            /** @description How many observations were stored, and how many they stand for. */
+                            all: [
+                                number,
+                                number
+                            ];
+                            callee: string;
+                            /** @description The same, by the number of calls in a request. */
+                            calls: [
+                                number,
+                                [
+                                    number,
+                                    number
+                                ]
+                            ][];
+                            failed: [
+                                number,
+                                number
+                            ];
+                            /** @description The name of a call, or the shape of a message. */
+                            name: string;
+                            /** @description The observations that did not fail, by their duration. */
+                            nanos: [
+                                number,
+                                [
+                                    number,
+                                    number
+                                ]
+                            ][];
+                            operation: string;
+                            /** @enum {string} */
+                            role: "request" | "own" | "call" | "warning" | "error";
+                        }[];
+                    };
+                };
+            };
+        };
+        responses: {
+            /** @description The significant changes. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Diff"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    summarize_service: {
+        parameters: {
+            query: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /** @description The attribute that holds the version, by default `service.version`. */
+                field?: string;
+                /** @description The service. */
+                service: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Only this version. */
+                version?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Counts of the service's requests, calls and log messages. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SideAnswer"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_findings: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of findings of each kind; the most significant are kept. */
+                limit?: number;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The findings, earliest first; ongoing faults come before the others. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Findings"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_forwarding_status: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All routes. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ForwardStatus"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    retry_forwarding: {
+        parameters: {
+            query?: {
+                /** @description Required: a name from `collector.forward`. */
+                destination?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The requests are queued. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RetriedRequests"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    check_gate: {
+        parameters: {
+            query: {
+                /** @description The old version; by default the one that ran last. */
+                against?: string;
+                /** @description Evaluates the gate as of this time. */
+                at?: string;
+                /** @description The attribute that holds the version, by default `service.version`. Any other needs `since`. */
+                field?: string;
+                /**
+                 * @description The length of the evaluation period, such as `10m`. Until it ends, the only possible verdict is `worse`.
+                 *     Defaults to all time since the deployment.
+                 */
+                for?: string;
+                /** @description The service; `checkout.prod` where several namespaces have that name. */
+                service: string;
+                /** @description When the new version was deployed: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours. */
+                since?: string;
+                /**
+                 * @description The new version. Without it, `since` divides new from old; without both, the newest version is judged if an older one
+                 *     runs beside it.
+                 */
+                version?: string;
+                /** @description The initial period to ignore. Defaults to a fifth of `for`, up to one minute. */
+                warm_up?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The verdict and the changes. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Gate"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    check_gate_for_flagger: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that returns 200, `no_worse` or `worse`. */
+                    metadata?: {
+                        [key: string]: unknown;
+                    } | null;
+                    /** @description The name of the Canary. It is the service unless `metadata` names one. */
+                    name: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The verdict matches `succeed_on`, by default `no_worse`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Gate"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The verdict does not match; Flagger shows this text in its events. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The server was started by `outrigger incident open`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentSummary"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+        };
+    };
+    export_incident: {
+        parameters: {
+            query?: {
+                /** @description A one-line description of the incident. */
+                about?: string;
+                /** @description The end of the range, exclusive; now by default. */
+                end?: string;
+                /** @description Does not mask tokens, passwords, card numbers and resident numbers. */
+                keep_secrets?: boolean;
+                /** @description Comma-separated fields whose values are masked. */
+                mask?: string;
+                /** @description The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end by default. */
+                start?: string;
+                /** @description The time zone for times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description The page to open: a path below `/ui/` with its query. The services of the range by default. */
+                view?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The file: a tar archive, compressed with zstd. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/zstd": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_loss_ledger: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The caller's tenant, or all tenants with scope admin. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Ingest"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_ingestion_advice: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description For the caller's tenant; at most 20 services for each problem. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AdviceList"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_refused_requests: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Newest first: those of the caller's tenant, or of all tenants with scope admin. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RefusedRequests"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_prometheus_label_values: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_label_values_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_labels: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_labels_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    compare_logs: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum length of each list of fields in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description The query that selects among the matches of `q`. */
+                selected?: string;
+                /** @description Selects only records that start before this time. */
+                selected_end?: string;
+                /** @description Selects only records that start at or after this time. */
+                selected_start?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /**
+                 * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
+                 *     other spans of that operation. Cannot be combined with another selection.
+                 */
+                slowest?: boolean;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values that set the selection apart, with counts on both sides. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Compared"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_log_context: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of records after it. */
+                after?: number;
+                /** @description Maximum number of records before it. */
+                before?: number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The `id` of the record. */
+                id?: string;
+                /** @description `stream`: only records with the same resource and scope. */
+                of?: "stream" | "all";
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The record and its neighbours, regardless of the range of any search. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Context"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_logs: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                     *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                     *     `cut_short`.
+                     * @default false
+                     */
+                    partial?: boolean;
+                    /**
+                     * @description The records to delete; `*` for all. Pipes are not allowed.
+                     * @default
+                     */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+                "application/x-www-form-urlencoded": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                     *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                     *     `cut_short`.
+                     * @default false
+                     */
+                    partial?: boolean;
+                    /**
+                     * @description The records to delete; `*` for all. Pipes are not allowed.
+                     * @default
+                     */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description What was deleted, or would be deleted in a dry run. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeleteAnswer"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    export_logs: {
+        parameters: {
+            query?: {
+                /**
+                 * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
+                 *     service, body, trace_id, span_id, attributes and resource.
+                 */
+                columns?: string;
+                /** @description `next` of an export or a search, to continue after it. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                format?: "ndjson" | "csv";
+                /** @description Maximum number of records; all by default. */
+                limit?: number;
+                /** @description The query, in the search language. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
+                 *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
+                 */
+                raw?: boolean;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                    "text/csv": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_log_field_values: {
+        parameters: {
+            query: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
+                field: string;
+                /** @description Maximum number of values in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values, most frequent first; ties are ordered by value. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FieldValues"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_log_fields: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of fields in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description How many of the newest matching records are sampled. */
+                sample?: number;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The fields, most common first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Fields"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_log_histogram: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /**
+                 * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
+                 *     divided into about 60 buckets of a round width.
+                 */
+                interval?: string;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Histogram"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_log_patterns: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /**
+                 * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
+                 *     into about 30 buckets of a round width.
+                 */
+                interval?: string;
+                /** @description Maximum number of patterns in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The patterns, most frequent first. Without `end` the range ends now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Patterns"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    query_logs: {
+        parameters: {
+            query?: {
+                /**
+                 * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                 *     of a record of this collector. Not supported with pipes.
+                 */
+                after?: string | number;
+                /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description By default, the Accept header decides; the default is `json`. */
+                format?: "json" | "ndjson";
+                /**
+                 * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                 *     default.
+                 */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
+                why?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QueryAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    query_logs_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
+                     * @default null
+                     */
+                    after?: (string | number) | null;
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                    cursor?: string | null;
+                    /**
+                     * @description The end of the range, exclusive; open by default.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
+                     * @default null
+                     */
+                    explain?: boolean | null;
+                    /**
+                     * @description By default, the Accept header decides; the default is `json`.
+                     * @enum {string|null}
+                     */
+                    format?: "json" | "ndjson" | null;
+                    /**
+                     * Format: uint
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
+                     * @default null
+                     */
+                    limit?: number | null;
+                    /**
+                     * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                     * @default
+                     */
+                    q?: string;
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                    tz?: string | null;
+                    /**
+                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
+                     * @default null
+                     */
+                    why?: boolean | null;
+                };
+            };
+        };
+        responses: {
+            /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QueryAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_logs: {
+        parameters: {
+            query?: {
+                /**
+                 * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                 *     of a record of this collector. Not supported with pipes.
+                 */
+                after?: string | number;
+                /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description By default, the Accept header decides; the default is `json`. */
+                format?: "json" | "ndjson";
+                /**
+                 * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                 *     default.
+                 */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
+                why?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_logs_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
+                     * @default null
+                     */
+                    after?: (string | number) | null;
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                    cursor?: string | null;
+                    /**
+                     * @description The end of the range, exclusive; open by default.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
+                     * @default null
+                     */
+                    explain?: boolean | null;
+                    /**
+                     * @description By default, the Accept header decides; the default is `json`.
+                     * @enum {string|null}
+                     */
+                    format?: "json" | "ndjson" | null;
+                    /**
+                     * Format: uint
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
+                     * @default null
+                     */
+                    limit?: number | null;
+                    /**
+                     * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                     * @default
+                     */
+                    q?: string;
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                    tz?: string | null;
+                    /**
+                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
+                     * @default null
+                     */
+                    why?: boolean | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    tail_logs: {
+        parameters: {
+            query?: {
+                /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
+                after?: string;
+                /** @description The query, in the search language. Empty matches every record. */
+                q?: string;
+            };
+            header?: {
+                /** @description The `id` of the last event received; overrides `after`. */
+                "Last-Event-ID"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The stream; it ends with the process. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/event-stream": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_prometheus_metadata: {
+        parameters: {
+            query?: {
+                /** @description Only this metric. */
+                metric?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: components["schemas"]["MetricMetadata"][];
+                        };
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    delete_metrics: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /** @description A series selector, such as `http_requests_total{job="test"}`. */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+                "application/x-www-form-urlencoded": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /** @description A series selector, such as `http_requests_total{job="test"}`. */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description What was deleted, or would be deleted in a dry run. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SeriesDeleteAnswer"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    find_names: {
+        parameters: {
+            query?: {
+                /** @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`. */
+                kind?: string;
+                /** @description Maximum number of names, from 1 to 500; 20 by default. */
+                limit?: string;
+                /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
+                parent?: string;
+                /** @description The text to complete, up to 256 bytes. Without it the most frequent names are listed. */
+                q?: string;
+                /** @description Only names that occur in this signal: `logs`, `spans` or `metrics`. */
+                signal?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names that match, best first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Names"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_openapi_document: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OpenAPI 3.1. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": unknown;
+                };
+            };
+        };
+    };
+    query_prometheus: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_exemplars: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["SeriesExemplars"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_exemplars_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["SeriesExemplars"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_range: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
+                step?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_range_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
+                step?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_queues: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entries of `collector.bridges.queues`, or else the one in this process. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BridgeList"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    list_queue_topics: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_dead_letters: {
+        parameters: {
+            query?: {
+                /** @description The first sequence. */
+                from?: string;
+                /** @description Maximum number of dead letters: up to 1,000, and 100 by default. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_dead_letters: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    [key: string]: unknown;
+                };
+            };
+        };
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    redrive_dead_letters: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    [key: string]: unknown;
+                };
+            };
+        };
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_prometheus_rules: {
+        parameters: {
+            query?: {
+                /** @description `alert` or `record`. */
+                type?: string;
+                /** @description Only rules of this name; may be repeated. */
+                "rule_name[]"?: string;
+                /** @description Only groups of this name; may be repeated. */
+                "rule_group[]"?: string;
+                /** @description Only groups of this file; may be repeated. */
+                "file[]"?: string;
+                /** @description Only rules whose own labels match this selector; may be repeated. */
+                "match[]"?: string;
+                /** @description `true` leaves out the active alerts. */
+                exclude_alerts?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["RuleGroups"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    backtest_rules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The end of the range; now by default. */
+                    end?: string | null;
+                    /** @description Rule files, up to 1 MiB together. */
+                    files?: {
+                        name: string;
+                        text: string;
+                    }[];
+                    /**
+                     * Format: uint
+                     * @description The `next` of the previous response. Send its range too.
+                     * @default 0
+                     */
+                    first?: number;
+                    /** @description The evaluation interval of groups without their own; `1m` by default. */
+                    interval?: string | null;
+                    /**
+                     * @description How far back from now, such as `30d`. Cannot be combined with `start` or `end`. The default range is the last
+                     *     hour.
+                     */
+                    since?: string | null;
+                    /** @description The start of the range: RFC 3339, or `-1h`. */
+                    start?: string | null;
+                    /** @description The shortest time between two evaluations, for a faster and coarser result. */
+                    step?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The alerts of some or all alerting rules. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RulesCheck"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_saved_rules: {
+        parameters: {
+            query?: {
+                /** @description The name of a rule that is about to be saved, for `receivers`. */
+                name?: string;
+                /** @description The service of that rule. */
+                service?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The rules, and the receivers that a new rule would notify. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SavedRuleFile"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    save_rule: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * Format: uint32
+                     * @description The threshold: the alert fires while more records than this match within the window.
+                     */
+                    above: number;
+                    /** @description The alert name. */
+                    name: string;
+                    /** @description A search without pipes. */
+                    q: string;
+                    /**
+                     * @description The `service` label of the alert.
+                     * @default
+                     */
+                    service?: string;
+                    /** @enum {string} */
+                    signal: "logs" | "spans";
+                    /** Format: uint16 */
+                    window_minutes: number;
+                };
+            };
+        };
+        responses: {
+            /** @description The rule is saved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RuleName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    remove_saved_rule: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    name: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The rule is removed, and its alert is resolved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RuleName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_prometheus_series: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_series_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_services: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The services. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Services"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_service_graph: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Services, with the databases, caches, queues and servers that they call. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ServiceGraph"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_service_series: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /**
+                 * @description The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. By default, the range is
+                 *     divided into about 60 buckets of a round width. Whole minutes are the fastest.
+                 */
+                interval?: string;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description Only this service, and each of its `operations` too. This is faster than a condition in `q`. */
+                service?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Where a service and its sidecar both report, the one that saw more requests counts. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ServiceSeries"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_service_operations: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path: {
+                service: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The operations; each of their spans counts as a request. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Operations"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The session of the request's cookie. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SessionState"];
+                };
+            };
+        };
+    };
+    sign_in_with_token: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description A token with the scope `query`. */
+                    token: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The session has begun, and its cookie is set. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SignedIn"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    sign_out: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The session has ended on the server. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    finish_oidc_sign_in: {
+        parameters: {
+            query?: {
+                /** @description The authorization code. */
+                code?: string;
+                /** @description The state of the sign-in. */
+                state?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Redirects to the URL where the sign-in began. */
+            303: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            404: components["responses"]["Error"];
+        };
+    };
+    begin_oidc_sign_in: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Asks the provider to show its login form even if the user is already signed in there.
+                     * @default false
+                     */
+                    other_account?: boolean;
+                    /** @description The address below `/ui/` to show after the sign-in. */
+                    return_to: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The provider's login page, or the web UI at its public URL. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LoginPage"];
+                };
+            };
+            400: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_silences: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Silences created here and in the Alertmanagers, ordered by end time. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SilenceList"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    create_silence: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. Required without authentication; otherwise the name of the credential is used. */
+                    by?: string | null;
+                    /** @description The duration of the silence, such as `4h`, up to 90 days. Set either this or `until`. */
+                    for?: string | null;
+                    /** @description An alert is silenced if all matchers match. At least one must not match an empty value. */
+                    matchers: {
+                        /**
+                         * @description `false` negates the matcher.
+                         * @default true
+                         */
+                        isEqual?: boolean;
+                        /**
+                         * @description Whether the value is a regular expression (RE2), which must match the whole label.
+                         * @default false
+                         */
+                        isRegex?: boolean;
+                        name: string;
+                        value: string;
+                    }[];
+                    reason: string;
+                    /** @description The end time, in RFC 3339. */
+                    until?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The silence is in effect. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AddedSilence"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    end_silence: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The silence has ended. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SilenceId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    compare_spans: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum length of each list of fields in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description The query that selects among the matches of `q`. */
+                selected?: string;
+                /** @description Selects only records that start before this time. */
+                selected_end?: string;
+                /** @description Selects only records that start at or after this time. */
+                selected_start?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /**
+                 * @description For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
+                 *     other spans of that operation. Cannot be combined with another selection.
+                 */
+                slowest?: boolean;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values that set the selection apart, with counts on both sides. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Compared"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_span_context: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of records after it. */
+                after?: number;
+                /** @description Maximum number of records before it. */
+                before?: number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The `id` of the record. */
+                id?: string;
+                /** @description `stream`: only records with the same resource and scope. */
+                of?: "stream" | "all";
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The record and its neighbours, regardless of the range of any search. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Context"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_spans: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                     *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                     *     `cut_short`.
+                     * @default false
+                     */
+                    partial?: boolean;
+                    /**
+                     * @description The records to delete; `*` for all. Pipes are not allowed.
+                     * @default
+                     */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+                "application/x-www-form-urlencoded": {
+                    /**
+                     * @description Only counts the matches.
+                     * @default false
+                     */
+                    dry_run?: boolean;
+                    /**
+                     * @description The end of the range, exclusive.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+                     *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+                     *     `cut_short`.
+                     * @default false
+                     */
+                    partial?: boolean;
+                    /**
+                     * @description The records to delete; `*` for all. Pipes are not allowed.
+                     * @default
+                     */
+                    q: string;
+                    /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset. */
+                    tz?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description What was deleted, or would be deleted in a dry run. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeleteAnswer"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_span_durations: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970. */
+                interval?: string;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Exact counts, in six duration buckets per power of ten. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SpanDurations"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    export_spans: {
+        parameters: {
+            query?: {
+                /**
+                 * @description For CSV: comma-separated fields, as the pipe `fields` takes them. The default for logs is time, sequence, level,
+                 *     service, body, trace_id, span_id, attributes and resource.
+                 */
+                columns?: string;
+                /** @description `next` of an export or a search, to continue after it. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                format?: "ndjson" | "csv";
+                /** @description Maximum number of records; all by default. */
+                limit?: number;
+                /** @description The query, in the search language. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description For CSV: does not put `'` before texts that a spreadsheet would run as formulas. These start with a tab or a line
+                 *     break, or start with `=`, `+`, `-` or `@` and are not numbers.
+                 */
+                raw?: boolean;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description NDJSON has one record per line, as in a search, then a line with the key `summary`. CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                    "text/csv": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_span_field_values: {
+        parameters: {
+            query: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
+                field: string;
+                /** @description Maximum number of values in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values, most frequent first; ties are ordered by value. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FieldValues"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_span_fields: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of fields in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description How many of the newest matching records are sampled. */
+                sample?: number;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The fields, most common first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Fields"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_span_histogram: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /**
+                 * @description The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
+                 *     divided into about 60 buckets of a round width.
+                 */
+                interval?: string;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Buckets in time order, empty ones included. Without `end` the range ends now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Histogram"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_span_patterns: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /**
+                 * @description The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
+                 *     into about 30 buckets of a round width.
+                 */
+                interval?: string;
+                /** @description Maximum number of patterns in the response. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The patterns, most frequent first. Without `end` the range ends now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Patterns"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    query_spans: {
+        parameters: {
+            query?: {
+                /**
+                 * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                 *     of a record of this collector. Not supported with pipes.
+                 */
+                after?: string | number;
+                /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description By default, the Accept header decides; the default is `json`. */
+                format?: "json" | "ndjson";
+                /**
+                 * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                 *     default.
+                 */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
+                why?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QueryAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    query_spans_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
+                     * @default null
+                     */
+                    after?: (string | number) | null;
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                    cursor?: string | null;
+                    /**
+                     * @description The end of the range, exclusive; open by default.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
+                     * @default null
+                     */
+                    explain?: boolean | null;
+                    /**
+                     * @description By default, the Accept header decides; the default is `json`.
+                     * @enum {string|null}
+                     */
+                    format?: "json" | "ndjson" | null;
+                    /**
+                     * Format: uint
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
+                     * @default null
+                     */
+                    limit?: number | null;
+                    /**
+                     * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                     * @default
+                     */
+                    q?: string;
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                    tz?: string | null;
+                    /**
+                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
+                     * @default null
+                     */
+                    why?: boolean | null;
+                };
+            };
+        };
+        responses: {
+            /** @description A table (`columns` and `rows`), or records. As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QueryAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_spans: {
+        parameters: {
+            query?: {
+                /**
+                 * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                 *     of a record of this collector. Not supported with pipes.
+                 */
+                after?: string | number;
+                /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                cursor?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description By default, the Accept header decides; the default is `json`. */
+                format?: "json" | "ndjson";
+                /**
+                 * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                 *     default.
+                 */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
+                why?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_spans_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+                     *     of a record of this collector. Not supported with pipes.
+                     * @default null
+                     */
+                    after?: (string | number) | null;
+                    /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
+                    cursor?: string | null;
+                    /**
+                     * @description The end of the range, exclusive; open by default.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
+                     * @default null
+                     */
+                    explain?: boolean | null;
+                    /**
+                     * @description By default, the Accept header decides; the default is `json`.
+                     * @enum {string|null}
+                     */
+                    format?: "json" | "ndjson" | null;
+                    /**
+                     * Format: uint
+                     * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+                     *     default.
+                     * @default null
+                     */
+                    limit?: number | null;
+                    /**
+                     * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                     * @default
+                     */
+                    q?: string;
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                    tz?: string | null;
+                    /**
+                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
+                     * @default null
+                     */
+                    why?: boolean | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The records and query statistics. As NDJSON: one record per line, then a line with the key `summary`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchAnswer"];
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    tail_spans: {
+        parameters: {
+            query?: {
+                /** @description Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record. */
+                after?: string;
+                /** @description The query, in the search language. Empty matches every record. */
+                q?: string;
+            };
+            header?: {
+                /** @description The `id` of the last event received; overrides `after`. */
+                "Last-Event-ID"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The stream; it ends with the process. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/event-stream": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_prometheus_build_info: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["BuildInfo"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    search_traces: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of traces in the response. */
+                limit?: number;
+                /** @description `slowest` returns the longest matches of the whole range. */
+                order?: "newest" | "slowest";
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The traces. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Traces"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_trace: {
+        parameters: {
+            query?: {
+                /** @description Lists each resource and scope once, in `sources`; spans refer to them by index. */
+                compact?: boolean;
+            };
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The trace's spans and log records, oldest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Trace"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_trace_journey: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The trace, the traces that it links to, and the traces that link to it. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Journey"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_views: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All views, by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Views"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    save_view: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    name: string;
+                    /** @description As in the address bar, from `/ui/` on: `/ui/logs?q=level%3Aerror&since=1h`. A relative range stays relative. */
+                    path: string;
+                    /**
+                     * @description The view that this one replaces: the same name to overwrite it, another to rename it. Without this, a name that is
+                     *     taken is refused.
+                     */
+                    replaces?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description All views, including this one. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Views"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_view: {
+        parameters: {
+            query: {
+                /** @description The name of the view. */
+                name: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The remaining views. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Views"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_jaeger_operations_v3: {
+        parameters: {
+            query: {
+                service: string;
+                spanKind?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The operations. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description Why the result is incomplete. */
+                        error?: {
+                            /** Format: uint16 */
+                            httpCode: number;
+                            message: string;
+                        } | null;
+                        operations: components["schemas"]["JaegerOperation"][];
+                        /** @description Names the collectors whose spans may be missing. */
+                        warnings?: string[];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_jaeger_services_v3: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description Why the result is incomplete. */
+                        error?: {
+                            /** Format: uint16 */
+                            httpCode: number;
+                            message: string;
+                        } | null;
+                        services: string[];
+                        /** @description Names the collectors whose spans may be missing. */
+                        warnings?: string[];
+                    };
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    search_jaeger_traces_v3: {
+        parameters: {
+            query?: {
+                /** @description A JSON object of names and values. */
+                "query.attributes"?: string;
+                "query.duration_max"?: string;
+                "query.duration_min"?: string;
+                "query.operation_name"?: string;
+                /** @description Maximum number of traces; also read as `query.num_traces`. */
+                "query.search_depth"?: string;
+                "query.service_name"?: string;
+                "query.start_time_max"?: string;
+                /** @description RFC 3339. */
+                "query.start_time_min"?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The spans of the matching traces. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description Why the result is incomplete. */
+                        error?: {
+                            /** Format: uint16 */
+                            httpCode: number;
+                            message: string;
+                        } | null;
+                        result: {
+                            /** @description As in OTLP's JSON. */
+                            resourceSpans: unknown[];
+                        };
+                        /** @description Names the collectors whose spans may be missing. */
+                        warnings?: string[];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_jaeger_trace_v3: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The spans of the trace. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description Why the result is incomplete. */
+                        error?: {
+                            /** Format: uint16 */
+                            httpCode: number;
+                            message: string;
+                        } | null;
+                        result: {
+                            /** @description As in OTLP's JSON. */
+                            resourceSpans: unknown[];
+                        };
+                        /** @description Names the collectors whose spans may be missing. */
+                        warnings?: string[];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_loki_detected_field_values: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description How many of the newest lines are examined; 1,000 by default. */
+                line_limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedValues"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_detected_field_values_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description How many of the newest lines are examined; 1,000 by default. */
+                line_limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedValues"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_detected_fields: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description How many of the newest lines are examined; 1,000 by default. */
+                line_limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedFields"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_detected_fields_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description How many of the newest lines are examined; 1,000 by default. */
+                line_limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedFields"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_detected_labels: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedLabels"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_detected_labels_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DetectedLabels"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_drilldown_limits: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DrilldownSettings"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_drilldown_limits_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DrilldownSettings"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_stats: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LokiStats"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_stats_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LokiStats"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_volume: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description Comma-separated labels to group by; those of the selector by default. */
+                targetLabels?: string;
+                /** @description `series`, or `labels` for one result for each label's name. */
+                aggregateBy?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiVolumes"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_volume_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description Comma-separated labels to group by; those of the selector by default. */
+                targetLabels?: string;
+                /** @description `series`, or `labels` for one result for each label's name. */
+                aggregateBy?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiVolumes"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_volume_range: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description Comma-separated labels to group by; those of the selector by default. */
+                targetLabels?: string;
+                /** @description `series`, or `labels` for one result for each label's name. */
+                aggregateBy?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiVolumes"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_volume_range_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description Comma-separated labels to group by; those of the selector by default. */
+                targetLabels?: string;
+                /** @description `series`, or `labels` for one result for each label's name. */
+                aggregateBy?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiVolumes"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_labels_legacy: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_labels_legacy_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_label_values: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_label_values_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_labels: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_labels_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_patterns: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiPattern"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_patterns_by_post: {
+        parameters: {
+            query?: {
+                /** @description A LogQL selector, with or without stages; every record by default. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiPattern"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    query_loki: {
+        parameters: {
+            query?: {
+                /** @description The LogQL query. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    query_loki_by_post: {
+        parameters: {
+            query?: {
+                /** @description The LogQL query. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    query_loki_range: {
+        parameters: {
+            query?: {
+                /** @description The LogQL query. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
+                direction?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiRangeResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    query_loki_range_by_post: {
+        parameters: {
+            query?: {
+                /** @description The LogQL query. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+                /** @description Seconds, or a duration such as `5m`; about 250 steps by default. */
+                step?: string;
+                /** @description Maximum number of results. */
+                limit?: string;
+                /** @description `backward` for the newest lines, which is the default, or `forward` for the oldest. */
+                direction?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LokiRangeResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_series: {
+        parameters: {
+            query?: {
+                /** @description A selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    list_loki_series_by_post: {
+        parameters: {
+            query?: {
+                /** @description A selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description Like `start`, and exclusive; now by default. */
+                end?: string;
+                /** @description A duration such as `15m`; 1h by default, and 6h for labels and series. */
+                since?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_build_info: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LokiBuildInfo"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    get_loki_build_info_by_post: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Loki's format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LokiBuildInfo"];
+                };
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    tail_loki: {
+        parameters: {
+            query?: {
+                /** @description The LogQL query. */
+                query?: string;
+                /** @description Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default. */
+                start?: string;
+                /** @description How many stored lines are sent first, the newest since `start`; 100 by default. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The connection is upgraded to a WebSocket. */
+            101: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A parameter or the query is invalid, or not supported. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain; charset=utf-8": string;
+                };
+            };
+        };
+    };
+    scrape_fleet_metrics: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Prometheus' text format. OpenMetrics, if the Accept header asks for it. Prometheus' protobuf format with native histograms, if the Accept header asks for it. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/openmetrics-text": string;
+                    "application/vnd.google.protobuf": string;
+                    "text/plain": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    clean_prometheus_tombstones_prefixed_by_put: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    clean_prometheus_tombstones_prefixed: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    delete_prometheus_series_prefixed_by_put: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: null;
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A parameter is invalid, or the selector matches only computed series. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    delete_prometheus_series_prefixed: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: null;
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A parameter is invalid, or the selector matches only computed series. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The request timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_alerts_prefixed: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["ActiveAlerts"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_label_values_prefixed: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_label_values_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_labels_prefixed: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_labels_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: string[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    get_prometheus_metadata_prefixed: {
+        parameters: {
+            query?: {
+                /** @description Only this metric. */
+                metric?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: components["schemas"]["MetricMetadata"][];
+                        };
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_prefixed: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339; now by default. */
+                time?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_exemplars_prefixed: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["SeriesExemplars"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_exemplars_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["SeriesExemplars"][];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_range_prefixed: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
+                step?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    query_prometheus_range_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description The PromQL expression. */
+                query?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Seconds, or a duration such as `5m`; about 240 steps by default. */
+                step?: string;
+                /** @description How long a series keeps the value of its last sample; 5m by default. */
+                lookback_delta?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["QueryResult"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_rules_prefixed: {
+        parameters: {
+            query?: {
+                /** @description `alert` or `record`. */
+                type?: string;
+                /** @description Only rules of this name; may be repeated. */
+                "rule_name[]"?: string;
+                /** @description Only groups of this name; may be repeated. */
+                "rule_group[]"?: string;
+                /** @description Only groups of this file; may be repeated. */
+                "file[]"?: string;
+                /** @description Only rules whose own labels match this selector; may be repeated. */
+                "match[]"?: string;
+                /** @description `true` leaves out the active alerts. */
+                exclude_alerts?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["RuleGroups"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_series_prefixed: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    list_prometheus_series_prefixed_by_post: {
+        parameters: {
+            query?: {
+                /** @description A series selector; may be repeated. */
+                "match[]"?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                start?: string;
+                /** @description Seconds since 1970, or RFC 3339. */
+                end?: string;
+                /** @description Maximum number of results; 0 for no limit. */
+                limit?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            [key: string]: string;
+                        }[];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    get_prometheus_build_info_prefixed: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, in Prometheus' format. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["BuildInfo"];
+                        infos?: string[];
+                        /** @description Always `success`. */
+                        status: string;
+                        warnings?: string[];
+                    };
+                };
+            };
+            /** @description A parameter is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            /** @description The query cannot be evaluated. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+            /** @description The query timed out, or the collector is overloaded. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PrometheusError"];
+                };
+            };
+        };
+    };
+    ping_tempo: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description `echo` */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/plain": string;
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    query_tempo_metrics: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    query_tempo_metrics_range: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    search_tempo_traces: {
+        parameters: {
+            query?: {
+                end?: string;
+                /** @description Maximum number of traces. */
+                limit?: string;
+                maxDuration?: string;
+                /** @description The minimum duration of the trace, such as `100ms`. */
+                minDuration?: string;
+                /** @description A query in TraceQL. */
+                q?: string;
+                /** @description Maximum number of spans returned per trace. */
+                spss?: string;
+                /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                start?: string;
+                /** @description Pairs in logfmt. Some span of the trace must contain each value (case-insensitive). */
+                tags?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The traces, newest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        metrics: components["schemas"]["TempoProgress"];
+                        traces: components["schemas"]["TempoTrace"][];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_tempo_tag_values: {
+        parameters: {
+            query?: {
+                end?: string;
+                /** @description Maximum number of values, or of names in each scope. */
+                limit?: string;
+                /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                q?: string;
+                /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                scope?: string;
+                /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                start?: string;
+            };
+            header?: never;
+            path: {
+                tag: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        metrics: components["schemas"]["TempoProgress"];
+                        tagValues: string[];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_tempo_tags: {
+        parameters: {
+            query?: {
+                end?: string;
+                /** @description Maximum number of values, or of names in each scope. */
+                limit?: string;
+                /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                q?: string;
+                /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                scope?: string;
+                /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                start?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        metrics: components["schemas"]["TempoProgress"];
+                        tagNames: string[];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_tempo_build_info: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The version. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        branch: string;
+                        revision: string;
+                        version: string;
+                    };
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    get_tempo_trace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description OTLP's `resourceSpans`, with ids in base64. */
+                        batches: unknown[];
+                    };
+                    "application/protobuf": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_tempo_tag_values_v2: {
+        parameters: {
+            query?: {
+                end?: string;
+                /** @description Maximum number of values, or of names in each scope. */
+                limit?: string;
+                /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                q?: string;
+                /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                scope?: string;
+                /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                start?: string;
+            };
+            header?: never;
+            path: {
+                tag: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The values with their types. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        metrics: components["schemas"]["TempoProgress"];
+                        tagValues: components["schemas"]["TempoValue"][];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_tempo_tags_v2: {
+        parameters: {
+            query?: {
+                end?: string;
+                /** @description Maximum number of values, or of names in each scope. */
+                limit?: string;
+                /** @description A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete. */
+                q?: string;
+                /** @description For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`. */
+                scope?: string;
+                /** @description In seconds since 1970. Without it, the last 24 hours are searched. */
+                start?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The names. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        metrics: components["schemas"]["TempoProgress"];
+                        scopes: components["schemas"]["TempoScope"][];
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_tempo_trace_v2: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                trace_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The spans of the trace. As protobuf, when `Accept` asks for it. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        /** @description Why spans are missing. */
+                        message?: string | null;
+                        /** @description `PARTIAL` when spans are missing. */
+                        status?: string | null;
+                        /** @description Contains OTLP's `resourceSpans`, with ids in base64. */
+                        trace: unknown;
+                    };
+                    "application/protobuf": string;
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+}
