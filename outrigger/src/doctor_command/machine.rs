@@ -146,7 +146,7 @@ fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
         TcpStream::connect_timeout(&address, CONNECT_DEADLINE)
     });
     match connected {
-        Ok(_) => Finding::ok(format!("{host}:{port} is reachable ({key})")),
+        Ok(_) => Finding::ok(format!("{host}:{port} is reachable ({key}); the login was not checked")),
         Err(error) => Finding::fail(
             format!("{host}:{port} is unreachable ({key}): {error}"),
             "start it, or correct the address; until then requests that need it are refused or spooled",

@@ -112,7 +112,9 @@ impl BackendKind {
             (Embedded, NativeClients) => No("use a broker, or import and export"),
             (Embedded, _) | (RabbitMq | Kafka, Replicas | NativeClients) | (Kafka, Seeking) => Yes(""),
             (RabbitMq | Kafka, IdempotencyKeys) => No("omit the key, and let consumers skip ids that they have seen"),
-            (RabbitMq, EarlierMessages) => Yes("for the first subscription, those that no queue received"),
+            (RabbitMq, EarlierMessages) => {
+                Yes("for the first subscription, those published over HTTP that no queue received")
+            }
             (Kafka, EarlierMessages) => Yes("within the topic's `retention.ms`"),
             (RabbitMq, Seeking | SequencePositions) => No("a queue forgets settled messages, so publish them again"),
             (Kafka, SequencePositions) => No("use a time, `earliest` or `latest`"),

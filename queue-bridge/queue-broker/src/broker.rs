@@ -142,6 +142,11 @@ pub trait Broker: Send + Sync {
         Ok(())
     }
 
+    /// Fits the queue of a new subscription to what other programs have declared, or fails if it would miss messages.
+    async fn plan_queue(&self, _queue: &mut Queue) -> Result<(), BackendError> {
+        Ok(())
+    }
+
     /// Creates a queue with its dead letters, unless it exists.
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError>;
 

@@ -105,6 +105,21 @@ impl Broker for RabbitMq {
         Ok(())
     }
 
+    async fn plan_queue(&self, queue: &mut Queue) -> Result<(), BackendError> {
+        let (name, Some(topic)) = (queue.name.as_str(), queue.topic.as_deref()) else { return Ok(()) };
+        if self.admin.run(async |connection| layout::is_foreign(connection, name).await).await? {
+            // Its own bindings decide what it gets.
+            queue.takes_backlog = false;
+        } else if self.admin.run(async |connection| layout::is_direct(connection, topic).await).await? {
+            return Err(QueueError::Invalid(format!(
+                "{topic} is a direct exchange, so no binding gets all its messages; declare the queue {name} and bind it to \
+                 the routing keys that you need, then subscribe again"
+            ))
+            .into());
+        }
+        Ok(())
+    }
+
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
         self.admin.run(async |connection| layout::ensure_subscription(connection, queue).await).await.map(drop)
     }

@@ -117,7 +117,8 @@ impl BrokerBackend {
         }
         let takes_backlog = start == TopicPosition::Earliest && !others.contains(&true);
         let generation = self.catalogue.read().next_generation(&Destination::Queue(name.clone()));
-        let queue = Queue { name, topic: Some(topic), takes_backlog, generation };
+        let mut queue = Queue { name, topic: Some(topic), takes_backlog, generation };
+        self.broker.plan_queue(&mut queue).await?;
         let subscription = Subscription { id: of.to_id(), queue, created_at: self.environment.clock.now(), settings };
         self.broker.create_queue(&subscription.queue).await?;
         // A new group starts with the oldest message by itself, and one of native consumers keeps its place.

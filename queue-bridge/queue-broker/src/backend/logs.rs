@@ -18,6 +18,8 @@ use tokio::time::{Instant, sleep, timeout};
 const HEALTH_PART: &str = "queue";
 /// Shortest time between two announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_millis(20);
+/// Different reasons that are logged for one outage.
+const LOGGED_REASONS_MAX: usize = 8;
 
 /// What a replica knows since its start.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +28,8 @@ pub(super) struct Startup {
     has_replicas: bool,
     /// Why the last attempt to reach the broker failed.
     error: Option<String>,
+    /// The reasons that were logged during this outage.
+    logged: Vec<String>,
 }
 
 impl Startup {
@@ -49,7 +53,9 @@ impl BrokerBackend {
             timeout(OPEN_DEADLINE, startup.wait_for(|now| now.is_done() || now.error.is_some())).await.is_ok();
         match self.startup.borrow().clone() {
             startup if startup.is_done() => Ok(()),
-            Startup { error: Some(reason), .. } if decided => Err(self.kind().unavailable(reason)),
+            Startup { error: Some(reason), .. } if decided => {
+                Err(self.kind().unavailable(format!("{reason}; check the broker and queue.backend.url")))
+            }
             Startup { .. } => Err(self.kind().unavailable("the queue-bridge is still connecting")),
         }
     }
@@ -157,9 +163,12 @@ impl BrokerBackend {
                 self.heard.notify_waiters();
                 if is_own
                     && self.has_started()
-                    && self.startup.send_if_modified(|startup| startup.error.take().is_some())
+                    && self.startup.send_if_modified(|startup| {
+                        startup.error = None;
+                        !std::mem::take(&mut startup.logged).is_empty()
+                    })
                 {
-                    tracing::info!(broker = self.kind().name(), "the queue-bridge reaches its broker again");
+                    tracing::info!(broker = self.kind().name(), "the queue-bridge has reached its broker");
                 }
             }
             let is_complete = self.replicas.lock().is_complete() || began.elapsed() > REPLICA_TIMEOUT;
@@ -201,11 +210,15 @@ impl BrokerBackend {
         self.broker.append(Log::Replicas, &self.address.id.to_string(), &json).await
     }
 
-    /// Logs the first failure of an outage, and pauses.
+    /// Logs each new reason for an outage, and pauses.
     async fn note_failure(&self, error: &BackendError) {
         let reason = reason_of(error);
         let mut is_first = false;
-        self.startup.send_modify(|startup| is_first = startup.error.replace(reason.clone()).is_none());
+        self.startup.send_modify(|Startup { error, logged, .. }| {
+            is_first = logged.len() < LOGGED_REASONS_MAX && !logged.contains(&reason);
+            logged.extend(is_first.then(|| reason.clone()));
+            *error = Some(reason.clone());
+        });
         if is_first {
             let (broker, error) = (self.kind().name(), reason.as_str());
             tracing::warn!(broker, error, "the queue-bridge cannot reach its broker, and keeps trying");

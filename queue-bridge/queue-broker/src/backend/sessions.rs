@@ -2,7 +2,7 @@
 
 use super::BrokerBackend;
 use super::logs::reason_of;
-use crate::broker::{Outgoing, Queue};
+use crate::broker::{Destination, Outgoing, Queue};
 use crate::catalogue::Change;
 use crate::limits::{MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
 use crate::names;
@@ -53,7 +53,11 @@ impl BrokerBackend {
         let phase = timeout(OPEN_DEADLINE, phase.wait_for(|phase| *phase != Phase::Opening)).await;
         let is_open = match phase.ok().and_then(Result::ok).as_deref() {
             Some(Phase::Failed(reason)) => return Err(self.kind().unavailable(reason)),
-            None => return Err(self.kind().unavailable("the subscription's consumer has not started yet")),
+            None => {
+                let reason =
+                    format!("the consumer of {name} has not started yet; stop any other program that consumes it");
+                return Err(self.kind().unavailable(reason));
+            }
             Some(phase) => *phase == Phase::Open && !session.closing.is_requested(),
         };
         let (deliveries, next_timer) = session.change(|window, now| {
@@ -172,10 +176,13 @@ impl BrokerBackend {
                 continue;
             }
             let outcomes = self.send_parcels(&parcels).await;
-            if let Some(error) = outcomes.iter().find_map(|outcome| outcome.as_ref().err()) {
-                let (queue, error) = (session.queue().name.as_str(), reason_of(error));
+            if let Some((parcel, Err(error))) = parcels.iter().zip(&outcomes).find(|(_, outcome)| outcome.is_err()) {
+                let (Destination::Topic(to) | Destination::Queue(to) | Destination::DeadLetters(to)) =
+                    &parcel.destination;
+                let error = reason_of(error);
                 tracing::warn!(
-                    queue,
+                    destination = to.as_str(),
+                    id = parcel.message.id(),
                     error = error.as_str(),
                     "a retry, dead letter or delayed message was not stored, and is sent again"
                 );

@@ -21,12 +21,14 @@ pub(super) const KIND: BackendKind = BackendKind::Kafka;
 pub(super) const MESSAGE_BYTES_MAX: &str = "67108864";
 
 /// Defaults for every client, which the operator's properties replace.
-const DEFAULTS: [(&str, &str); 5] = [
+const DEFAULTS: [(&str, &str); 6] = [
     ("client.id", "outrigger"),
     ("message.max.bytes", MESSAGE_BYTES_MAX),
     ("reconnect.backoff.max.ms", "1000"),
     ("socket.keepalive.enable", "true"),
     ("topic.metadata.propagation.max.ms", "3000"),
+    // Messages in a partition that was just added wait this long.
+    ("topic.metadata.refresh.interval.ms", "30000"),
 ];
 const PRODUCER_DEFAULTS: [(&str, &str); 4] = [
     // The partitioner of the Java client, so that a key has the same partition for most native publishers.

@@ -9,6 +9,7 @@ use rdkafka::admin::{AdminOptions, NewTopic, ResourceSpecifier, TopicReplication
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::producer::{FutureProducer, Producer};
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Once;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -60,6 +61,7 @@ pub(super) struct Topics {
     clients: Clients,
     metadata: FutureProducer<Reporter>,
     limits: Mutex<HashMap<String, (Instant, u64)>>,
+    small_warning: Once,
 }
 
 /// What the cluster says about a topic.
@@ -102,7 +104,7 @@ fn options() -> AdminOptions {
 
 impl Topics {
     pub(super) fn new(clients: Clients, metadata: FutureProducer<Reporter>) -> Topics {
-        Topics { clients, metadata, limits: Mutex::default() }
+        Topics { clients, metadata, limits: Mutex::default(), small_warning: Once::new() }
     }
 
     async fn look_up(&self, topic: &str) -> Result<Found, BackendError> {
@@ -127,7 +129,8 @@ impl Topics {
         let replicas = broker_count.max(settings.addresses().len());
         let is_refused = |result: &TopicResult| matches!(result, Err((_, RDKafkaErrorCode::InvalidReplicationFactor)));
         if settings.replication_factor.is_none() && replicas < REPLICAS && created.iter().any(is_refused) {
-            tracing::warn!(topic = missing[0].0, replicas, "the cluster is too small for three replicas of a topic");
+            self.small_warning
+                .call_once(|| tracing::warn!(replicas, "the cluster is too small for three replicas of each topic"));
             created = self.create(&missing, replicas).await?;
         }
         self.all_done(Ok(created), RDKafkaErrorCode::TopicAlreadyExists, "create the topic")?;

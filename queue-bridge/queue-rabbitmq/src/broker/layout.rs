@@ -1,6 +1,7 @@
 //! Declares and deletes the exchanges and queues of topics and subscriptions.
 //!
-//! Always true: an exchange or a queue that another program has declared is used as it is, and gets no binding from us.
+//! Always true: an exchange or a queue that another program has declared is used as it is. Such a queue gets no binding from us,
+//! and is not deleted.
 
 use crate::connection::within;
 use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
@@ -82,6 +83,24 @@ pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) 
     Ok(is_ours)
 }
 
+/// Tells whether a queue exists, and was declared by another program.
+pub(super) async fn is_foreign(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    Ok(message_count(connection, name).await?.is_some() && !ensure_own(connection, name).await?)
+}
+
+/// Tells whether an exchange exists, and is a direct one. AMQP reveals the type only by refusing another.
+pub(super) async fn is_direct(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    if lacks_exchange(connection, name).await? {
+        return Ok(false);
+    }
+    match declare_exchange(connection, name, ExchangeKind::Topic).await {
+        Err(error) if matches!(error.reply_code(), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => {
+            Ok(error.to_string().contains("current is 'direct'"))
+        }
+        declared => declared.map(|()| false),
+    }
+}
+
 /// Declares a queue, and tells whether it has our arguments. Bindings cannot be read, so this tells whose they are.
 async fn ensure_own(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
     let is_new = message_count(connection, name).await?.is_none();
@@ -107,7 +126,8 @@ pub(super) async fn delete_topic(connection: &Connection, topic: &str) -> Result
 
 pub(super) async fn delete_subscription(connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
     let channel = within("open a channel", connection.create_channel()).await?;
-    for name in [queue.name.clone(), dead_letters(&queue.name)] {
+    let own = (!is_foreign(connection, &queue.name).await?).then(|| queue.name.clone());
+    for name in own.into_iter().chain([dead_letters(&queue.name)]) {
         within("delete the queue", channel.queue_delete(name.into(), QueueDeleteOptions::default())).await?;
     }
     Ok(())

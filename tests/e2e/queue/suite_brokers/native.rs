@@ -27,6 +27,8 @@ const ON_BOTH: &[Case] = cases![
 fn pika_and_spring_share_topics_on_rabbitmq() {
     let own: &[Case] = cases![
         a_routing_key_selects_native_queues_and_reaches_http_consumers,
+        a_native_queue_keeps_its_bindings_and_outlives_its_subscription,
+        a_direct_exchange_is_refused_a_subscription_that_would_miss_messages,
         an_unreadable_message_becomes_a_dead_letter_and_its_neighbours_keep_their_order,
     ];
     let cluster = Cluster::start(Backend::RabbitMq, 1);
@@ -144,6 +146,24 @@ fn a_routing_key_selects_native_queues_and_reaches_http_consumers(client: &Clien
     messages.sort_by_key(|message| message["data"].as_u64());
     let keys = Vec::from_iter(messages.iter().map(|message| message["headers"]["amqp-routing-key"].as_str()));
     assert_eq!(keys, [Some("order.placed"), Some("order.paid"), None, Some("order.shipped")]);
+}
+
+fn a_native_queue_keeps_its_bindings_and_outlives_its_subscription(client: &Client) {
+    let job = |count: u32| json!({ "group": "billing", "binding": "*.paid", "consume": count });
+    Program::Python.run(client, &job(0));
+    client.subscribe(&json!({}));
+    for key in ["order.placed", "order.paid"] {
+        client.publish(&[("content-type", "application/json"), ("outrigger-routing-key", key)], &format!("{key:?}"));
+    }
+    assert_eq!(client.take_one()["data"], "order.paid");
+    client.expect_none();
+    assert_eq!(client.request("DELETE", "/subscriptions/billing", &[], &[]).status, 204);
+    assert_eq!(payloads(&Program::Python.run(client, &job(1))), ["order.paid"]);
+}
+
+fn a_direct_exchange_is_refused_a_subscription_that_would_miss_messages(client: &Client) {
+    let response = Client::new(&client.addresses, "amq.direct").request("PUT", "/subscriptions/billing", &[], b"{}");
+    assert!(response.status == 400 && response.text().contains("is a direct exchange"), "{}", response.text());
 }
 
 fn an_unreadable_message_becomes_a_dead_letter_and_its_neighbours_keep_their_order(client: &Client) {
