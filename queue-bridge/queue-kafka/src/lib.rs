@@ -9,7 +9,6 @@
 #[cfg(feature = "client")]
 mod client;
 #[cfg(any(feature = "client", test))]
-#[cfg_attr(not(feature = "client"), expect(dead_code, reason = "its tests need no client"))]
 mod progress;
 mod settings;
 
