@@ -4,7 +4,8 @@
 //! and no message holds up one that is due earlier. The step's owner then moves it to the step that fits the rest of its
 //! delay, or to its destination. The last four seconds are waited in one go.
 //!
-//! Always true: the way through the steps depends only on the delay, so messages with equal delays keep their order.
+//! Always true: the way through the steps depends only on the delay, so messages with equal delays keep their order. Only a
+//! message that its destination keeps refusing is delayed again, and can then be overtaken.
 
 use crate::broker::{Destination, Queue};
 use crate::envelope::Envelope;
