@@ -10,18 +10,24 @@ fn request(filter: &Filter, range: TimeRange) -> ExportRequest {
     ExportRequest { filter: filter.clone(), range, before: None, columns: None }
 }
 
+/// Most exports in a row that may time out before they reach a record.
+const STALLS_MAX: u64 = 2;
+
 /// Exports repeatedly, each time under its own guard and up to the given number of records, until the export ends.
+///
+/// `guard` is told how many exports in a row have made no progress. Opening a row group is work too, and can use up a
+/// very short deadline.
 fn exported(
     snapshot: &Snapshot,
     mut request: ExportRequest,
     slice_records: usize,
     at_once: usize,
-    guard: impl Fn() -> QueryGuard,
+    guard: impl Fn(u64) -> QueryGuard,
 ) -> Vec<ExportRow> {
-    let mut rows = Vec::new();
+    let (mut rows, mut stalls) = (Vec::new(), 0);
     for _ in 0..3_000 {
         let mut taken = 0;
-        let result = export(snapshot, &request, &guard().in_slices_of(slice_records), &mut |row| {
+        let result = export(snapshot, &request, &guard(stalls).in_slices_of(slice_records), &mut |row| {
             rows.push(row);
             taken += 1;
             if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
@@ -29,10 +35,10 @@ fn exported(
         let result = result.unwrap();
         assert_eq!(result.records, taken as u64);
         assert!(result.cut_short.is_none() || result.next.is_some());
-        match result.next {
-            Some(next) => request.before = Some(next),
-            None => return rows,
-        }
+        let Some(next) = result.next else { return rows };
+        stalls = if request.before.is_some_and(|before| next >= before) { stalls + 1 } else { 0 };
+        assert!(stalls <= STALLS_MAX, "the export makes no progress");
+        request.before = Some(next);
     }
     panic!("the export does not end");
 }
@@ -53,7 +59,7 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
         let want = dataset.expected_records(&SearchRequest { range, ..request_of(filter.clone()) });
-        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, unlimited_guard));
+        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, |_| unlimited_guard()));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
@@ -62,7 +68,7 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 2..6u64,
     ) {
         let want = dataset.expected_records(&request_of(filter.clone()));
-        let guard = || guard_of(looks, 1 << 30);
+        let guard = |stalls| guard_of(looks + stalls, 1 << 30);
         let got = records(exported(&dataset.snapshot, request(&filter, TimeRange::ALL), slice_records, 1_000, guard));
         prop_assert_eq!(exact(&got), exact(&want));
     }
@@ -71,7 +77,7 @@ proptest! {
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
         let want = dataset.expected_records(&request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
-        let rows = exported(&dataset.snapshot, request, 5, 1_000, unlimited_guard);
+        let rows = exported(&dataset.snapshot, request, 5, 1_000, |_| unlimited_guard());
         prop_assert_eq!(rows.len(), want.len());
         for (row, record) in rows.iter().zip(&want) {
             let ExportRow::Cells(cells) = row else { panic!("cells are expected") };
