@@ -45,6 +45,9 @@ enum Benchmark {
         /// Hours of samples to store
         #[arg(long, default_value_t = 24, value_parser = value_parser!(u64).range(1..=168))]
         hours: u64,
+        /// Measure scraping instead
+        #[arg(long, conflicts_with = "hours")]
+        scrape: bool,
     },
     /// The cost of exposing metrics for scraping
     MetricsOut,
@@ -91,7 +94,8 @@ fn main() -> ExitCode {
         Benchmark::Footprint { before } => bench::footprint::run(before),
         Benchmark::Lines(settings) => bench::lines::run(&settings),
         Benchmark::Logs(settings) => bench::logs::run(&settings),
-        Benchmark::Metrics { hours } => bench::metrics::run(hours),
+        Benchmark::Metrics { scrape: true, .. } => bench::metrics::scrape::run(),
+        Benchmark::Metrics { hours, .. } => bench::metrics::run(hours),
         Benchmark::MetricsOut => bench::metrics_out::run(),
         Benchmark::Queue { part } => bench::queue::run(part.as_deref()),
         Benchmark::Rules { days } => bench::rules::run(days),

@@ -17,6 +17,7 @@
 //! Start at [`run`].
 
 mod histograms;
+pub mod scrape;
 mod series;
 mod sides;
 

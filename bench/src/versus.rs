@@ -13,6 +13,7 @@ mod duckdb;
 mod input;
 mod queries;
 mod request_lines;
+mod requests;
 mod settings;
 mod side;
 mod table;
@@ -49,7 +50,8 @@ pub fn run(settings: &VersusSettings) -> io::Result<()> {
     let scratch = scratch_dir()?;
     let dir = settings.dir.as_deref().unwrap_or(scratch.path());
     fs::create_dir_all(dir)?;
-    let mut report = Report::begin("versus", dir);
+    let has_queries = settings.workloads.iter().any(|workload| workload.has_queries());
+    let mut report = Report::begin(if has_queries { "versus" } else { "versus-shippers" }, dir);
 
     let (mut tables, mut syncs) = (Vec::new(), 0);
     for workload in &settings.workloads {

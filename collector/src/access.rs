@@ -8,7 +8,7 @@ use basics::ErrorClass;
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, Method, Response, StatusCode};
-use receivers::OtlpReceiver;
+use receivers::Receiver;
 use serde_json::json;
 use service::openapi::access_of;
 use service::{Access, Refusal, ResponseBody, Scope, full};
@@ -32,8 +32,7 @@ pub(crate) fn web(method: &Method, path: &str) -> Access {
         // These show no stored data, and health probes carry no token.
         "/" | "/ui" | "/graph" | "/healthz" | "/readyz" => Access::Open,
         _ if path.starts_with("/ui/") => Access::Open,
-        // Prometheus' remote write uses this port too.
-        receivers::REMOTE_WRITE_PATH | receivers::MARKS_PATH => Access::Needs(Scope::Ingest),
+        _ if receivers::is_sending_path(path) => Access::Needs(Scope::Ingest),
         // The metrics name all tenants.
         "/metrics" => Access::Needs(Scope::Admin),
         _ => access_of(&OPERATIONS, method, path).unwrap_or(Access::Denied),
@@ -50,9 +49,16 @@ pub(crate) fn routes_with_names() -> impl Iterator<Item = &'static str> {
 
 /// Refuses a request. Telemetry sent here by mistake is recorded, because operators look for its sender among the
 /// refused requests.
-pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
+pub(crate) fn refuse_and_note(receiver: &Receiver, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
+    let path = request.uri.path();
+    // A mark is refused like any other request to the API.
+    if receivers::is_sending_path(path) && !path.starts_with("/api/v1/") {
+        return receiver.refuse(refusal, request);
+    }
     if matches!(refusal, Refusal::Closed) && request.method == Method::POST && is_otlp(request) {
         receiver.note_wrong_port(request, OTLP_IS_ELSEWHERE);
+    } else if matches!(refusal, Refusal::Closed) && request.method != Method::GET && path.ends_with("/_bulk") {
+        receiver.note_wrong_port(request, advice_for(path));
     }
     refuse_on_web(refusal, request)
 }
@@ -61,7 +67,9 @@ pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, reques
 fn advice_for(path: &str) -> &'static str {
     let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     if path.ends_with("/loki/api/v1/push") {
-        "Loki's push API is not supported; send logs over OTLP (port 4318 by default)"
+        "Loki's clients push to /loki/api/v1/push; some append that path to their URL themselves"
+    } else if path.ends_with("/_bulk") || path.starts_with("/_c") {
+        "on this port, the URL of an Elasticsearch client must end in /elasticsearch"
     } else if begins(&["/loki/loki/"]) {
         "the URL of a Loki data source must not end in /loki"
     } else if begins(&["/api/echo", "/api/search", "/api/v2/", "/api/status/buildinfo"]) {

@@ -5,7 +5,8 @@ use api::{Api, Bridges};
 use forwarder::{FORWARD_PATH, ForwardApi};
 use http::header::CACHE_CONTROL;
 use http::{HeaderValue, Request, Response};
-use receivers::{OtlpReceiver, ReplyBody};
+use receivers::{Receiver, ReplyBody};
+use scraper::{TARGETS_PATH, Targets};
 use service::{Body, Caller, Health, Proof, Registry, RequestMetrics, ResponseBody};
 use sign_in::{SESSION_PATH, SignIn};
 use std::convert::Infallible;
@@ -21,7 +22,7 @@ pub(crate) type ResponseFuture<B> = Pin<Box<dyn Future<Output = Result<Response<
 /// OTLP, gRPC and HTTP alike.
 #[derive(Clone)]
 pub(crate) struct OtlpApp {
-    pub(crate) receiver: OtlpReceiver,
+    pub(crate) receiver: Receiver,
     pub(crate) metrics: RequestMetrics,
 }
 
@@ -54,9 +55,10 @@ pub(crate) struct WebApp {
     pub(crate) api: Api,
     pub(crate) bridges: Bridges,
     pub(crate) forward: ForwardApi,
+    pub(crate) targets: Targets,
     pub(crate) sign_in: SignIn,
-    /// Handles remote write, whose senders use the address of the API.
-    pub(crate) receiver: OtlpReceiver,
+    /// Handles the protocols whose senders use the address of the API.
+    pub(crate) receiver: Receiver,
     pub(crate) endpoints: Endpoints,
     pub(crate) health: Health,
     pub(crate) readiness: Readiness,
@@ -74,12 +76,13 @@ impl WebApp {
         };
         match page {
             Some(page) => page,
-            None if [receivers::REMOTE_WRITE_PATH, receivers::MARKS_PATH].contains(&parts.uri.path()) => {
+            None if receivers::is_sending_path(parts.uri.path()) => {
                 self.receiver.handle_on_web(Request::from_parts(parts, body)).await
             }
             None if parts.uri.path().starts_with(FORWARD_PATH) => {
                 self.forward.answer(&Request::from_parts(parts, body))
             }
+            None if parts.uri.path() == TARGETS_PATH => self.targets.answer(&parts),
             None if parts.uri.path().starts_with(SESSION_PATH) => {
                 self.sign_in.answer(Request::from_parts(parts, body)).await
             }

@@ -21,7 +21,7 @@ use pipeline::{
     DataBackup, Ingest, IngestSettings, Ledger, MetricBackupSource, RecordBackupSource, Signal, StoreWriter, Telemetry,
     TelemetryLog, TenantDirectory, WAL_DIR, open_collector_id,
 };
-use receivers::OtlpReceiver;
+use receivers::Receiver;
 use record_store::{PartSettings, RebuildReport, RecordStore, StoreCheck};
 use scheduler::QuerySettings;
 use std::collections::BTreeMap;
@@ -104,7 +104,7 @@ pub(crate) struct Components {
     pub(crate) logs: RecordComponents,
     pub(crate) spans: RecordComponents,
     pub(crate) metrics: MetricComponents,
-    pub(crate) otlp: OtlpReceiver,
+    pub(crate) otlp: Receiver,
     pub(crate) api: Api,
     /// The forwarding routes, one per destination and signal.
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
@@ -245,7 +245,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         .with_records(spans.ingest.clone(), spans.store.clone())
         .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone())
         .with_counts(metrics.fleet.clone(), metrics.history.clone());
-    let otlp = OtlpReceiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
+    let otlp = Receiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
     let query_settings = QuerySettings { query_memory_bytes, ..settings.api };
     let places = [&logs, &spans]
         .map(|open| RecordBackupSource { store: open.store.clone(), store_dir: store_dir(open.signal()) });

@@ -8,16 +8,22 @@ mod mask;
 mod quotas;
 mod retention;
 mod rules;
+mod scrape;
+mod syslog;
 
 pub use self::bucket::BucketConfig;
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub use chats::ChatConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
-pub use mask::{DropRuleConfig, DropSignal, InvalidMaskRule, MaskConfig, MaskPreset, MaskRuleConfig};
+pub use mask::{
+    DropRuleConfig, DropSignal, InvalidMaskRule, MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig,
+};
 pub use quotas::{QuotaConfig, QuotasConfig};
 pub use retention::{RetentionLevel, RetentionRuleConfig, TenantRetentionConfig};
 pub use rules::RulesConfig;
+pub use scrape::ScrapeConfig;
+pub use syslog::{SyslogConfig, SyslogProtocol};
 
 use crate::components::{ComponentSettings, StorageSettings};
 use basics::{KIB, TenantName};
@@ -55,6 +61,11 @@ pub struct CollectorConfig {
     pub forward: Vec<ForwardConfig>,
     /// The OTLP listeners and the request size limit.
     pub otlp: OtlpConfig,
+    /// Syslog listeners; none by default.
+    #[schemars(length(max = 16))]
+    pub syslog: Vec<SyslogConfig>,
+    /// Scraping of Prometheus exporters.
+    pub scrape: ScrapeConfig,
     /// The HTTP API and the web UI.
     pub http: HttpConfig,
     /// Sign-in to the web UI.
@@ -291,6 +302,8 @@ impl CollectorConfig {
             retention::check(section, &rules, check);
         }
         self.rules.check(check);
+        self.scrape.check(check);
+        syslog::check(&self.syslog, check);
         forward::check(&self.forward, check);
     }
 

@@ -31,9 +31,10 @@ pub use alerts::{AlertReceiver, Matcher};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig,
-    ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskPreset, MaskRuleConfig, MetricsConfig,
-    OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel,
-    RetentionRuleConfig, RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
+    ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskExceptionsConfig, MaskPreset,
+    MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig,
+    RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig, StorageConfig, SyslogConfig, SyslogProtocol,
+    TenantRetentionConfig, WalConfig,
 };
 pub use error::CollectorError;
 pub use incident::{IncidentSummary, read_incident};

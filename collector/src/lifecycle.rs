@@ -18,6 +18,7 @@ use crate::{log_watch, metrics};
 use api::Bridges;
 use forwarder::ForwardApi;
 use replication::{Folder, Follower};
+use scraper::Scraper;
 use service::{BoxFuture, Environment, Health, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ pub struct Prepared {
     environment: Environment,
     bridges: BridgesConfig,
     beside: LocalBridges,
+    scraper: Scraper,
     sign_in: SignIn,
     bucket: Option<InBucket>,
 }
@@ -68,6 +70,11 @@ impl Prepared {
         self.bound.addresses()
     }
 
+    /// The syslog listeners, such as `udp://127.0.0.1:5514`.
+    pub fn syslog_addresses(&self) -> Vec<String> {
+        self.bound.syslog_addresses()
+    }
+
     /// The name under which it publishes to its bucket.
     pub fn name_in_bucket(&self) -> Option<&str> {
         self.bucket.as_ref().map(|bucket| &**bucket.folder.name())
@@ -94,7 +101,7 @@ impl Prepared {
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared { components, threads, bound, environment, bridges, beside, sign_in, bucket } = self;
+        let Prepared { components, threads, bound, environment, bridges, beside, scraper, sign_in, bucket } = self;
         let Environment { budget, health, registry, .. } = &environment;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
@@ -115,6 +122,7 @@ impl Prepared {
             api: components.api.clone(),
             bridges: Bridges::new(caches, queues, budget.clone()),
             forward: ForwardApi::new(components.forwarded.iter().cloned()),
+            targets: scraper.targets(),
             sign_in: sign_in.clone(),
             receiver: components.otlp.clone(),
             endpoints: Endpoints {
@@ -131,6 +139,7 @@ impl Prepared {
             metrics: RequestMetrics::new(registry, "web"),
         };
         let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &environment);
+        listeners.scrape(scraper);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
         if let Some(InBucket { open, folder, follower, .. }) = &bucket {
@@ -213,6 +222,7 @@ impl Collector {
             InBucket { open, folder, follower, adopted }
         });
         Ok(Prepared {
+            scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &environment),
             components,
             threads,
             bound,

@@ -1,8 +1,9 @@
-//! The three ports. They are bound first, so a port in use is noticed before any file is touched, and served last.
+//! The ports. They are bound first, so a port in use is noticed before any file is touched, and served last.
 
 use crate::access;
 use crate::apps::{OtlpApp, WebApp};
 use crate::config::{CollectorConfig, OTLP_GRPC_KEY, OTLP_HTTP_KEY, WEB_KEY};
+use receivers::SyslogListener;
 use service::config::ListenAddress;
 use service::{
     AccessControl, BindError, BindRequest, Environment, Listener, ListenerGroup, RequestMetrics, bind, reachable,
@@ -33,6 +34,7 @@ pub(crate) struct Bound {
     /// A plain listener for self-telemetry when the ports use TLS: the process knows neither the name in its
     /// certificate, nor has it a client certificate.
     own: Option<Listener>,
+    syslog: Vec<SyslogListener>,
 }
 
 /// The ports, served.
@@ -43,7 +45,7 @@ pub(crate) struct Listeners {
 
 /// The request handlers behind the ports.
 pub(crate) struct Handlers {
-    pub(crate) otlp: receivers::OtlpReceiver,
+    pub(crate) otlp: receivers::Receiver,
     pub(crate) web: WebApp,
 }
 
@@ -62,7 +64,14 @@ impl Bound {
                 Some(bind(request)?)
             }
         };
-        Ok(Bound { otlp_grpc, otlp_http, web, own })
+        let syslog = config.syslog.iter().enumerate();
+        let syslog = syslog.map(|(index, one)| SyslogListener::bind(one.settings(index), environment));
+        Ok(Bound { otlp_grpc, otlp_http, web, own, syslog: syslog.collect::<Result<_, _>>()? })
+    }
+
+    /// The syslog listeners, such as `udp://127.0.0.1:5514`.
+    pub(crate) fn syslog_addresses(&self) -> Vec<String> {
+        self.syslog.iter().map(SyslogListener::to_string).collect()
     }
 
     pub(crate) fn addresses(&self) -> Addresses {
@@ -95,12 +104,20 @@ impl Bound {
         if let Some(own) = self.own {
             otlp(own, "otlp_grpc", "self-telemetry listener");
         }
+        for syslog in self.syslog {
+            listeners.otlp.spawn("syslog listener", |shutdown| syslog.serve(handlers.otlp.clone(), shutdown));
+        }
         listeners.web.serve("API listener", self.web, server.for_page(), web_front, handlers.web);
         listeners
     }
 }
 
 impl Listeners {
+    /// Starts scraping, which stops with the other ways in.
+    pub(crate) fn scrape(&self, scraper: scraper::Scraper) {
+        self.otlp.spawn("scraper", |shutdown| scraper.run(shutdown));
+    }
+
     /// Stops accepting telemetry and lets in-flight requests finish.
     pub(crate) async fn stop_otlp(&self, within: Duration) -> Vec<&'static str> {
         self.otlp.stop(within).await

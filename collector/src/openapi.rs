@@ -5,7 +5,8 @@ use service::openapi::Operation;
 use std::sync::LazyLock;
 
 pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
-    api::operations().into_iter().chain(forwarder::operations()).chain(sign_in::operations()).collect()
+    let of_ingestion = forwarder::operations().into_iter().chain([scraper::operation()]);
+    api::operations().into_iter().chain(of_ingestion).chain(sign_in::operations()).collect()
 });
 
 /// Generates the document that the collector serves at `/api/v1/openapi.json`.

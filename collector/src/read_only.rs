@@ -154,6 +154,7 @@ impl WebApp {
         let Environment { budget, registry, .. } = environment;
         let [caches, queues] = config.bridges.settings(LocalBridges::default());
         Ok(WebApp {
+            targets: scraper::Targets::of(basics::TenantName::default_tenant()),
             api: components.api.clone(),
             bridges: api::Bridges::new(caches, queues, budget.clone()),
             forward: forwarder::ForwardApi::new([]),

@@ -73,6 +73,8 @@ pub(crate) enum Command {
     CacheProxy(StartArgs),
     /// Start only the queue-bridge, a message queue with an HTTP API
     QueueBridge(StartArgs),
+    /// Load log files or a pipe, or follow files with -f
+    Send(crate::send_command::SendArgs),
     /// Search logs, or follow them with -f
     Logs(LogsArgs),
     /// Run a log query with pipes, such as 'error | stats count() by service'

@@ -8,6 +8,8 @@ mod sender;
 mod shop;
 mod tour;
 
+pub(crate) use sender::{OTLP_RECEIVER, pause_after};
+
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
 use crate::logs_command::note;
@@ -111,7 +113,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
 }
 
 /// Asks the server at `--url` for its OTLP address, so that nothing is sent to a different server.
-async fn otlp_of(connection: &Connection) -> Result<String, Failure> {
+pub(crate) async fn otlp_of(connection: &Connection) -> Result<String, Failure> {
     let endpoints = get(connection, "/ui/endpoints.json", &[], "").await?;
     let no_address =
         || Failure::usage(format!("cannot discover the OTLP endpoint of {}; pass it with --otlp", connection.url));

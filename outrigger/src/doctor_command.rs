@@ -7,6 +7,7 @@ mod alerts;
 mod bucket;
 mod machine;
 mod retention;
+mod scrape;
 mod sign_in;
 mod telemetry;
 
@@ -71,6 +72,10 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve_for(&loaded.config);
     let found = telemetry::check(&connection, &args.since).await;
     worst |= section(&format!("telemetry in the last {}", args.since), &found)?;
+    let targets = scrape::check(&connection).await;
+    if !targets.is_empty() {
+        worst |= section("scraping", &targets)?;
+    }
     let alerts = alerts::check(&loaded.config, &connection).await;
     if !alerts.is_empty() {
         worst |= section("rules and alerts", &alerts)?;

@@ -121,15 +121,20 @@ impl Endpoint {
 
     /// Reads a response whole. An empty body is `null`.
     pub(crate) async fn json(&self, response: Response<Incoming>) -> Result<Value, Failure> {
-        let (host, status) = (&self.host, response.status());
-        let body = Limited::new(response.into_body(), self.kind.response_bytes_max).collect();
-        let body = tokio::time::timeout(RESPONSE_TIMEOUT, body).await.map_err(|_| self.late())?;
-        let body =
-            body.map_err(|error| Failure::unavailable(format!("the response from {host} was interrupted: {error}")))?;
-        match body.to_bytes() {
+        let status = response.status();
+        match self.bytes(response).await? {
             body if body.is_empty() => Ok(Value::Null),
             body => serde_json::from_slice(&body).map_err(|_| self.not_json(status)),
         }
+    }
+
+    /// Reads a response whole.
+    pub(crate) async fn bytes(&self, response: Response<Incoming>) -> Result<Bytes, Failure> {
+        let body = Limited::new(response.into_body(), self.kind.response_bytes_max).collect();
+        let body = tokio::time::timeout(RESPONSE_TIMEOUT, body).await.map_err(|_| self.late())?;
+        let interrupted =
+            |error| Failure::unavailable(format!("the response from {} was interrupted: {error}", self.host));
+        body.map(http_body_util::Collected::to_bytes).map_err(interrupted)
     }
 
     /// Returns a successful response, and turns any other into its [`Endpoint::refusal`].

@@ -30,6 +30,7 @@ mod plural;
 mod query_command;
 mod queue_command;
 mod ready_command;
+mod send_command;
 mod services;
 mod silence_command;
 mod start;
@@ -96,6 +97,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Ready(args)) => in_a_runtime(ready_command::run(args)),
         Some(Command::Mark(args)) => in_a_runtime(mark_command::run(args)),
         Some(Command::Silence(command)) => in_a_runtime(silence_command::run(command)),
+        Some(Command::Send(args)) => in_a_runtime(send_command::run(args)),
         Some(Command::Demo(args)) => in_a_runtime(demo_command::run(args)),
         Some(Command::Queue(command)) => in_a_runtime(queue_command::run(command)),
         Some(Command::Cache(command)) => in_a_runtime(cache_command::run(command)),

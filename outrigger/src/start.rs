@@ -232,6 +232,8 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices
     let bucket = config.collector.bucket.as_ref();
     let collector = prepared.collector.as_ref().map(|collector| CollectorFacts {
         addresses: collector.addresses(),
+        syslog: collector.syslog_addresses(),
+        scrape_files: config.collector.scrape.files.iter().map(|file| file.display().to_string()).collect(),
         storage_left_days: collector.storage_left_days(),
         wal_budget_bytes: config.collector.wal.budget.0,
         request_bytes_max: collector.request_bytes_max(),

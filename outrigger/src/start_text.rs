@@ -39,6 +39,10 @@ pub(crate) struct StartFacts {
 #[derive(Debug, Clone)]
 pub(crate) struct CollectorFacts {
     pub(crate) addresses: Addresses,
+    /// The syslog listeners, as URLs.
+    pub(crate) syslog: Vec<String>,
+    /// The Prometheus configuration files.
+    pub(crate) scrape_files: Vec<String>,
     /// Days until no more parts fit, at the rate of the last days; `None` when old parts expire by age first.
     pub(crate) storage_left_days: Option<f64>,
     pub(crate) wal_budget_bytes: u64,
@@ -137,6 +141,10 @@ impl StartFacts {
             rows.push(("OTLP gRPC", self.url(otlp_grpc), "collector.otlp.grpc.listen"));
             rows.push(("OTLP HTTP", self.url(otlp_http), "collector.otlp.http.listen"));
             rows.push(("web UI, API", self.url(web), "collector.http.listen"));
+            rows.extend(collector.syslog.iter().map(|url| ("syslog", url.clone(), "collector.syslog")));
+            rows.extend(
+                collector.scrape_files.iter().map(|file| ("scrape jobs", file.clone(), "collector.scrape.files")),
+            );
             if let Some((url, name)) = collector.bucket.clone() {
                 rows.push(("bucket", url, "collector.bucket.url"));
                 rows.push(("name in bucket", name, "collector.bucket.name"));

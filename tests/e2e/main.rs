@@ -45,11 +45,13 @@ mod released_data;
 mod retention;
 mod retries;
 mod rules;
+mod send;
 mod sessions;
 mod spans;
 mod starting;
 mod tokens;
 mod traces;
+mod ways_in;
 
 // Files whose tests all belong to one suite. The attribute keeps them in this folder.
 
@@ -81,4 +83,9 @@ mod suite_sdks {
     mod real_input;
     pub(crate) mod shop;
     mod sql_views;
+}
+
+#[path = "."]
+mod suite_shippers {
+    mod shippers;
 }

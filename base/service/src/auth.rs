@@ -10,10 +10,13 @@
 mod failures;
 mod tokens;
 
+use std::borrow::Cow;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use basics::TenantName;
 use http::{HeaderMap, header};
 
@@ -136,8 +139,8 @@ impl Auth {
 
     fn identify(&self, headers: &HeaderMap, connection: &ConnectionInfo) -> Result<Caller, Refusal> {
         let named = named_tenant(headers)?;
-        let Some(token) = bearer(headers) else { return self.without_token(named.as_ref(), connection) };
-        let presented = digest(token);
+        let Some(token) = token_in(headers) else { return self.without_token(named.as_ref(), connection) };
+        let presented = digest(&token);
         if is_same(&presented, &self.own_digest) {
             return Ok(Caller {
                 tenant: named.unwrap_or_else(TenantName::self_tenant),
@@ -230,16 +233,24 @@ pub fn parse_tenant(text: &str) -> Option<TenantName> {
     if text == own.as_str() { Some(own) } else { text.parse().ok() }
 }
 
-/// The token of `authorization: Bearer …`; a header of another kind, or one too long, is an unknown token.
-fn bearer(headers: &HeaderMap) -> Option<&str> {
+/// The token in `authorization`; a header of another kind, or one too long, is an unknown token.
+///
+/// Clients of Loki and Elasticsearch send it as the password of any user, or as an API key with any id or none.
+fn token_in(headers: &HeaderMap) -> Option<Cow<'_, str>> {
     let value = headers.get(header::AUTHORIZATION)?;
-    let text = value.to_str().unwrap_or_default();
-    if text.len() > CREDENTIAL_BYTES_MAX {
-        return Some("");
-    }
+    let text = value.to_str().ok().filter(|text| text.len() <= CREDENTIAL_BYTES_MAX).unwrap_or_default();
     // SDKs percent-encode the contents of OTEL_EXPORTER_OTLP_HEADERS, and some do not decode them again.
-    let (scheme, token) = text.split_once(' ').or_else(|| text.split_once("%20")).unwrap_or((text, ""));
-    Some(if scheme.eq_ignore_ascii_case("bearer") { token.trim() } else { "" })
+    let (scheme, credential) = text.split_once(' ').or_else(|| text.split_once("%20")).unwrap_or((text, ""));
+    let password = || {
+        let pair = String::from_utf8(STANDARD.decode(credential.trim()).ok()?).ok()?;
+        Some(Cow::Owned(pair.split_once(':')?.1.to_owned()))
+    };
+    Some(match scheme.to_ascii_lowercase().as_str() {
+        "bearer" => credential.trim().into(),
+        "basic" => password().unwrap_or_default(),
+        "apikey" => password().unwrap_or(credential.trim().into()),
+        _ => Cow::default(),
+    })
 }
 
 /// The subject alternative names of a certificate, written as rules write them.

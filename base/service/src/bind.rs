@@ -111,6 +111,22 @@ pub fn bind(request: BindRequest<'_>) -> Result<Listener, BindError> {
     Listener::new(socket, request.tls.clone()).map_err(cannot)
 }
 
+/// Binds a UDP socket under the same rule, and asks for a receive buffer of this size. Must be called inside a runtime.
+///
+/// # Errors
+/// As for [`bind`].
+pub fn bind_udp(request: &BindRequest<'_>, buffer_bytes: usize) -> Result<tokio::net::UdpSocket, BindError> {
+    let address = judge(request)?;
+    let open = || {
+        let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
+        basics::ignore_error(socket.set_recv_buffer_size(buffer_bytes), "the system's own size is smaller");
+        socket.set_nonblocking(true)?;
+        socket.bind(&address.into())?;
+        tokio::net::UdpSocket::from_std(socket.into())
+    };
+    open().map_err(|source| explain(request.key, address, source))
+}
+
 /// Returns the address to bind, if the rule permits it. `outrigger check` calls this too, without binding.
 ///
 /// # Errors
@@ -128,7 +144,7 @@ pub fn judge(request: &BindRequest<'_>) -> Result<SocketAddr, BindError> {
             return Err(BindError::Open { key, address: *public, port: public.port() });
         }
         if request.tls.is_none() {
-            tracing::warn!(listen = %public, key = request.key, "tokens are sent unencrypted; set \
+            tracing::warn!(listen = %public, key = request.key, "this listener is unencrypted; set \
                 tls.certificate_file and tls.key_file unless a service mesh encrypts the traffic");
         }
     }

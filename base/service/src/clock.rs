@@ -63,3 +63,9 @@ pub fn random_u64() -> u64 {
         u64::from_le_bytes(unused.pop().expect("it was filled above"))
     })
 }
+
+/// The name of this machine's time zone: that in the variable `TZ`, or else the system's.
+pub fn local_zone_name() -> Option<String> {
+    let variable = std::env::var("TZ").ok().map(|name| name.trim_start_matches(':').to_owned());
+    variable.filter(|name| !name.is_empty()).or_else(|| iana_time_zone::get_timezone().ok())
+}

@@ -35,7 +35,7 @@ use tower_service::Service;
 
 pub use crate::connection_info::ConnectionInfo;
 pub use crate::response_body::{BoxError, ResponseBody};
-pub use accept::Listener;
+pub use accept::{Arrival, Listener};
 pub use body::{Body, BodyError};
 pub use collect::{BodyLimits, CollectError, Pieces, collect, next_data, paid};
 pub use settings::ServerSettings;
@@ -48,7 +48,6 @@ use crate::limits::{CONNECTION_SHARE_OF_BUDGET, PROCESS_DRAIN};
 use crate::metrics::Registry;
 use crate::request_metrics::Metric;
 use crate::tasks::{BoxFuture, Shutdown};
-use accept::Arrival;
 use connection::Connection;
 use local_service::LocalService;
 

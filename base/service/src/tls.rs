@@ -4,7 +4,8 @@
 mod outgoing;
 
 pub(crate) use outgoing::system_authorities;
-pub use outgoing::{ClientTlsFiles, IdentityFiles, client_config};
+pub use outgoing::{ClientTlsFiles, IdentityFiles, client_config, unverified_client_config};
+pub use rustls::ClientConfig;
 
 use std::fmt;
 use std::path::{Path, PathBuf};

@@ -85,11 +85,21 @@ fn send_all<D: Day>(address: SocketAddr, day: &D, next: &AtomicU64) -> io::Resul
 
 /// Sends a request until it is taken, and says how often it was turned away.
 pub(crate) fn send(connection: &mut HttpConnection, path: &str, body: &[u8]) -> io::Result<u64> {
+    send_to(connection, (path, "application/x-protobuf"), body)
+}
+
+/// The path and the content type of a request.
+pub(crate) type Route<'r> = (&'r str, &'r str);
+
+/// Like [`send`], in any protocol.
+pub(crate) fn send_to(connection: &mut HttpConnection, (path, media): Route<'_>, body: &[u8]) -> io::Result<u64> {
     let mut refused = 0;
     loop {
-        let response = connection.request("POST", path, &[("content-type", "application/x-protobuf")], body)?;
+        let response = connection.request("POST", path, &[("content-type", media)], body)?;
         match response.status {
-            200 if response.body.is_empty() => return Ok(refused),
+            200 | 204 if response.body.is_empty() || response.text().contains(r#""errors":false"#) => {
+                return Ok(refused);
+            }
             429 | 503 => {
                 refused += 1;
                 thread::sleep(RETRY_PAUSE);

@@ -49,35 +49,40 @@ impl Day {
 
     /// The samples of all series at the next moment, as bodies of requests.
     pub(super) fn requests(&mut self, time_ms: i64, batch: usize) -> Vec<Vec<u8>> {
-        self.step += 1;
-        let (step, mut random) = (f64::from(self.step), self.random);
-        let mut next = || {
-            // xorshift64: what matters is that it is the same for all.
-            random ^= random << 13;
-            random ^= random >> 7;
-            random ^= random << 17;
-            random >> 40
-        };
-        let requests = self.series.chunks_mut(batch).map(|some| {
+        self.advance();
+        let requests = self.series.chunks(batch).map(|some| {
             let mut body = Vec::new();
-            for series in some {
-                let moved = next();
-                series.value = match series.kind {
-                    Kind::Constant => series.value,
-                    // Most count a little, some nothing, a few much.
-                    Kind::Counter => series.value + if moved % 4 == 0 { 0.0 } else { (moved % 40) as f64 },
-                    Kind::Gauge => {
-                        ((50.0 + 20.0 * (step / 960.0 * TAU).sin()) * 100.0 + (moved % 300) as f64).round() / 100.0
-                    }
-                    Kind::Exact => (step + moved as f64).sqrt(),
-                };
-                push_series(&mut body, series, time_ms);
-            }
+            some.iter().for_each(|series| push_series(&mut body, series, time_ms));
             snap::raw::Encoder::new().compress_vec(&body).expect("a body is far below 4 GiB")
         });
-        let requests = requests.collect();
-        self.random = random;
-        requests
+        requests.collect()
+    }
+
+    /// The values of all series at the next moment.
+    pub(super) fn values(&mut self) -> impl Iterator<Item = f64> {
+        self.advance();
+        self.series.iter().map(|series| series.value)
+    }
+
+    fn advance(&mut self) {
+        self.step += 1;
+        let step = f64::from(self.step);
+        for series in &mut self.series {
+            // xorshift64: what matters is that it is the same for all.
+            self.random ^= self.random << 13;
+            self.random ^= self.random >> 7;
+            self.random ^= self.random << 17;
+            let moved = self.random >> 40;
+            series.value = match series.kind {
+                Kind::Constant => series.value,
+                // Most count a little, some nothing, a few much.
+                Kind::Counter => series.value + if moved.is_multiple_of(4) { 0.0 } else { (moved % 40) as f64 },
+                Kind::Gauge => {
+                    ((50.0 + 20.0 * (step / 960.0 * TAU).sin()) * 100.0 + (moved % 300) as f64).round() / 100.0
+                }
+                Kind::Exact => (step + moved as f64).sqrt(),
+            };
+        }
     }
 }
 

@@ -45,6 +45,8 @@ pub(super) struct Sides {
     dir: PathBuf,
     addresses: [SocketAddr; 3],
     running: Vec<(Side, Running)>,
+    /// What Outrigger and Prometheus scrape.
+    pub(super) prometheus_yml: String,
 }
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -55,6 +57,7 @@ impl Sides {
             dir: dir.to_path_buf(),
             addresses: [reserve_address()?, reserve_address()?, reserve_address()?],
             running: Vec::new(),
+            prometheus_yml: "scrape_configs: []".to_owned(),
         })
     }
 
@@ -124,6 +127,7 @@ impl Sides {
     fn begin(&mut self, side: Side) -> io::Result<()> {
         let (folder, address) = (self.dir.join(side.name()), self.address(side));
         fs::create_dir_all(&folder)?;
+        fs::write(folder.join("prometheus.yml"), &self.prometheus_yml)?;
         let mut command = match side {
             Side::Outrigger => outrigger(&folder, address)?,
             Side::VictoriaMetrics => {
@@ -134,7 +138,6 @@ impl Sides {
                 command
             }
             Side::Prometheus => {
-                fs::write(folder.join("prometheus.yml"), "")?;
                 let mut command = Command::new("prometheus");
                 command.args([
                     "--config.file=prometheus.yml",
@@ -165,7 +168,7 @@ impl Sides {
 fn outrigger(folder: &Path, address: SocketAddr) -> io::Result<Command> {
     let (grpc, http) = (reserve_address()?, reserve_address()?);
     let settings = format!(
-        "data_dir: data\ncollector:\n  http: {{ listen: \"{address}\" }}\n  otlp: {{ grpc: {{ listen: \"{grpc}\" }}, http: {{ listen: \"{http}\" }} }}\n"
+        "data_dir: data\ncollector:\n  scrape: {{ files: [prometheus.yml] }}\n  http: {{ listen: \"{address}\" }}\n  otlp: {{ grpc: {{ listen: \"{grpc}\" }}, http: {{ listen: \"{http}\" }} }}\n"
     );
     fs::write(folder.join("outrigger.yaml"), settings)?;
     let mut command = Command::new(binary_path());

@@ -1,17 +1,14 @@
 //! Generates the lines that 16 services log about their HTTP requests during a day, as JSON and as logfmt.
 //!
-//! Outrigger gets each line as a bare OTLP body, as an agent delivers it. VictoriaLogs gets the same values as fields.
-//!
 //! Start at [`generate`].
 
 use crate::day::SPAN;
-use crate::fleet::protobuf::{attribute, put_fixed64, put_message, text};
 use crate::fleet::random::Random;
 use crate::lines::sent::{METHODS, REQUEST_RECORDS, ROUTES};
 use basics::Timestamp;
 use std::f64::consts::TAU;
 
-const SERVICES: [&str; 16] = [
+pub(super) const SERVICES: [&str; 16] = [
     "gateway", "catalog", "search", "cart", "checkout", "payment", "orders", "users", "auth", "stock", "shipping",
     "mail", "reviews", "pricing", "ads", "billing",
 ];
@@ -22,7 +19,8 @@ const KNOWN_REQUEST_ID: u64 = 0x5c1f_0e7a_9b3d_2468;
 
 /// The values of one line.
 pub(super) struct Line {
-    time: Timestamp,
+    pub(super) service: &'static str,
+    pub(super) time: Timestamp,
     level: &'static str,
     message: &'static str,
     id: u64,
@@ -36,25 +34,19 @@ pub(super) struct Line {
     ip: String,
 }
 
-/// Returns the requests for OTLP, with bodies written by `render`, and those for `/insert/jsonline`.
-pub(super) fn generate(records: u64, start: Timestamp, render: fn(&Line) -> String) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
+/// Returns the requests, each made by `encode` from a batch of lines. The lines are the same in every call.
+pub(super) fn generate(records: u64, start: Timestamp, encode: &dyn Fn(&[Line]) -> Vec<u8>) -> Vec<Vec<u8>> {
     let mut random = Random::new(0);
-    let batch = |batch: u64| {
-        let (mut by_service, mut json_lines) = (vec![Vec::new(); SERVICES.len()], String::new());
-        for number in batch * REQUEST_RECORDS..records.min((batch + 1) * REQUEST_RECORDS) {
-            let nanos = start.saturating_add(SPAN.mul_f64((number as f64 + random.fraction()) / records as f64)).0;
-            let id = if number == records / 2 { KNOWN_REQUEST_ID } else { random.next() };
-            let line = Line::draw(Timestamp(nanos - nanos % 1_000_000), id, &mut random);
-            let service = random.skewed(SERVICES.len());
-            let mut record = Vec::new();
-            put_message(&mut record, 5, &text(&render(&line)));
-            put_fixed64(&mut record, 11, line.time.0.unsigned_abs());
-            put_message(&mut by_service[service], 2, &record);
-            json_lines += &format!("{{\"service\":\"{}\",{}\n", SERVICES[service], &line.json()[1..]);
-        }
-        (otlp_request(&by_service), json_lines.into_bytes())
+    let mut line = |number: u64| {
+        let nanos = start.saturating_add(SPAN.mul_f64((number as f64 + random.fraction()) / records as f64)).0;
+        let id = if number == records / 2 { KNOWN_REQUEST_ID } else { random.next() };
+        Line::draw(Timestamp(nanos - nanos % 1_000_000), id, &mut random)
     };
-    (0..records.div_ceil(REQUEST_RECORDS)).map(batch).unzip()
+    let batch = |batch: u64| {
+        let numbers = batch * REQUEST_RECORDS..records.min((batch + 1) * REQUEST_RECORDS);
+        encode(&numbers.map(&mut line).collect::<Vec<_>>())
+    };
+    (0..records.div_ceil(REQUEST_RECORDS)).map(batch).collect()
 }
 
 impl Line {
@@ -82,11 +74,12 @@ impl Line {
             user,
             plan: PLANS[user % PLANS.len()],
             ip: format!("10.{}.{}.{}", random.pick(4), random.pick(256), random.pick(256)),
+            service: SERVICES[random.skewed(SERVICES.len())],
         }
     }
 
     pub(super) fn json(&self) -> String {
-        let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip } = self;
+        let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip, .. } = self;
         let http = format!(r#""http":{{"method":"{method}","route":"{route}","status":{status}}}"#);
         let client = format!(r#""user":{{"id":"u{user:06}","plan":"{plan}"}},"ip":"{ip}""#);
         let head = format!(r#""time":"{time}","level":"{level}","msg":"{message}","request_id":"{id:016x}""#);
@@ -94,7 +87,7 @@ impl Line {
     }
 
     pub(super) fn logfmt(&self) -> String {
-        let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip } = self;
+        let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip, .. } = self;
         format!(
             "time={time} level={level} msg=\"{message}\" request_id={id:016x} http.method={method} http.route={route} \
              http.status={status} took_ms={took_ms:.1} bytes={bytes:.0} user.id=u{user:06} user.plan={plan} ip={ip}"
@@ -106,16 +99,4 @@ impl Line {
 fn log_normal(median: f64, random: &mut Random) -> f64 {
     let normal = (-2.0 * (1.0 - random.fraction()).ln()).sqrt() * (TAU * random.fraction()).cos();
     median * (0.75 * normal).exp()
-}
-
-fn otlp_request(records_by_service: &[Vec<u8>]) -> Vec<u8> {
-    let mut request = Vec::new();
-    for (service, records) in SERVICES.iter().zip(records_by_service) {
-        let (mut resource, mut resource_logs) = (Vec::new(), Vec::new());
-        put_message(&mut resource, 1, &attribute("service.name", &text(service)));
-        put_message(&mut resource_logs, 1, &resource);
-        put_message(&mut resource_logs, 2, records);
-        put_message(&mut request, 1, &resource_logs);
-    }
-    request
 }

@@ -16,6 +16,12 @@ pub enum Workload {
     Logfmt,
     /// The lines of real servers, with attributes.
     Text,
+    /// The JSON lines by Loki's push API, in protobuf. Only ingestion is measured.
+    Loki,
+    /// The same in JSON.
+    LokiJson,
+    /// The JSON lines as documents of Elasticsearch's bulk API. Only ingestion is measured.
+    Bulk,
 }
 
 impl Workload {
@@ -24,7 +30,14 @@ impl Workload {
             Workload::Json => "JSON",
             Workload::Logfmt => "logfmt",
             Workload::Text => "text",
+            Workload::Loki => "Loki",
+            Workload::LokiJson => "Loki-JSON",
+            Workload::Bulk => "bulk",
         }
+    }
+
+    pub(super) fn has_queries(self) -> bool {
+        matches!(self, Workload::Json | Workload::Logfmt | Workload::Text)
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::input::Input;
 use super::queries::Language;
-use crate::day::{CONNECTIONS, POLL_INTERVAL, TIMEOUT, WORK, send};
+use crate::day::{CONNECTIONS, POLL_INTERVAL, TIMEOUT, WORK, send_to};
 use crate::process::{FilesOf, cpu_of, metric_of, syncs_of};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
@@ -28,7 +28,6 @@ const PEER_PACKAGE: &str = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria
 const COLLECTOR_YAML: &str = "  logs: { head_age: 30s }\n  query: { timeout: 2m }\n";
 /// A server that has done nothing for this long is idle. VictoriaLogs flushes every five seconds.
 const QUIET: Duration = Duration::from_secs(8);
-const JSON_LINES_PATH: &str = "/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg";
 
 /// A binary to measure.
 pub(super) enum Program {
@@ -117,10 +116,11 @@ impl Side {
 
     /// Sends the requests as fast as answers come, and returns how long that took.
     pub(super) fn send_all(&self, input: &Input) -> io::Result<Duration> {
-        let (address, path, requests) = match (&self.process, &input.json_lines) {
-            (Process::Outrigger(process), _) => (process.otlp_http, "/v1/logs", &input.otlp),
-            (Process::VictoriaLogs(peer), None) => (peer.address, "/insert/opentelemetry/v1/logs", &input.otlp),
-            (Process::VictoriaLogs(peer), Some(json_lines)) => (peer.address, JSON_LINES_PATH, json_lines),
+        let (address, route, requests) = match &self.process {
+            Process::Outrigger(process) => (process.otlp_http, input.routes[0], &input.requests),
+            Process::VictoriaLogs(peer) => {
+                (peer.address, input.routes[1], input.peer_requests.as_ref().unwrap_or(&input.requests))
+            }
         };
         let next = AtomicUsize::new(0);
         let sender = || -> io::Result<()> {
@@ -130,7 +130,7 @@ impl Side {
                 if !connection.is_open() {
                     connection = HttpConnection::connect(address, TIMEOUT)?;
                 }
-                send(&mut connection, path, request)?;
+                send_to(&mut connection, route, request)?;
             }
             Ok(())
         };

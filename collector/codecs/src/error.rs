@@ -78,6 +78,9 @@ pub enum CodecError {
         /// What the request holds.
         signal: Telemetry,
     },
+    /// The body is well-formed, but not a request of the protocol that its path names.
+    #[error("{0}")]
+    OtherProtocol(&'static str),
     /// The body is not JSON, or not of the expected shape.
     #[error("cannot read the request as JSON: {problem} at byte {at}{}", field_suffix(.field))]
     Json {
@@ -105,6 +108,7 @@ impl CodecError {
             | CodecError::NoSpans(_)
             | CodecError::NoMetrics(_)
             | CodecError::StreamTooDeep { .. }
+            | CodecError::OtherProtocol(_)
             | CodecError::Json { .. } => ErrorClass::Invalid,
         }
     }
@@ -124,6 +128,7 @@ impl CodecError {
             | CodecError::TooManySymbols { .. }
             | CodecError::TooMuchMemory { .. }
             | CodecError::Compression { .. }
+            | CodecError::OtherProtocol(_)
             | CodecError::Protobuf(_) => "",
         }
     }

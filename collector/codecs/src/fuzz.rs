@@ -3,15 +3,18 @@
 use crate::CodecError;
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
-use crate::log_line::{self, Bounds};
+use crate::log_file::{LogFile, Origin};
+use crate::log_line::{self, Bounds, joined};
 use crate::mask::{MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text};
 use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp_json as json;
 use crate::protobuf::MessageWriter;
 use crate::remote_write::v2;
+use crate::translation::RequestBuilder;
+use crate::{elasticsearch, exposition, loki, syslog, zipkin};
 use basics::{Timestamp, ignore_error};
-use model::{PointValue, Signal, Telemetry, ValueKind};
+use model::{PointValue, Signal, Telemetry, ValueKind, Zone};
 use std::sync::LazyLock;
 
 const RECEIVED: Timestamp = Timestamp(1_800_000_000_000_000_000);
@@ -71,6 +74,84 @@ pub fn log_line(line: &[u8]) {
     assert!(batch.severity.iter().all(|severity| *severity <= 24));
     let text = batch.body.get(0);
     assert!(model::message_in_body(ValueKind::Str, text).is_none_or(|message| message.len() <= text.len()));
+}
+
+/// A push request of Loki, in JSON and in protobuf.
+pub fn loki(body: &[u8]) {
+    translated(Telemetry::Logs, |out| loki::from_json(body, out));
+    translated(Telemetry::Logs, |out| loki::from_protobuf(body, out));
+}
+
+/// A bulk request of Elasticsearch: each item that is a record is one.
+pub fn elasticsearch(body: &[u8]) {
+    translated(Telemetry::Logs, |out| {
+        let items = elasticsearch::from_bulk(body, "logs", out)?;
+        assert_eq!(items.iter().filter(|item| item.is_record).count(), out.record_count());
+        Ok(())
+    });
+}
+
+/// Spans of Zipkin, in JSON and in protobuf.
+pub fn zipkin(body: &[u8]) {
+    translated(Telemetry::Spans, |out| zipkin::from_json(body, out));
+    translated(Telemetry::Spans, |out| zipkin::from_protobuf(body, out));
+}
+
+/// A stream of syslog messages.
+pub fn syslog(stream: &[u8]) {
+    translated(Telemetry::Logs, |out| {
+        let (mut framer, zone) = (syslog::Framer::default(), syslog::SenderZone::Detected(Zone::Utc));
+        for piece in stream.chunks(37) {
+            framer.push(piece);
+            while let Some(message) = framer.next_message() {
+                syslog::write(message, "peer", zone, out);
+            }
+        }
+        syslog::write(framer.rest(), "peer", zone, out);
+        Ok(())
+    });
+}
+
+/// A log file: all of it is written in the end.
+pub fn log_file(bytes: &[u8]) {
+    translated(Telemetry::Logs, |out| {
+        let mut file = LogFile::new(Origin::new("/var/log/shop.log", None, Vec::new()), Zone::Utc, None, 0);
+        bytes.chunks(37).for_each(|piece| file.push(piece, out));
+        file.finish(out);
+        assert_eq!(file.written_offset(), bytes.len() as u64);
+        Ok(())
+    });
+}
+
+/// The page of an exporter, in both syntaxes.
+pub fn exposition(body: &[u8]) {
+    for syntax in [exposition::Syntax::Text, exposition::Syntax::OpenMetrics] {
+        let mut page = exposition::Page::new(body, syntax);
+        while let Ok(Some(line)) = page.next_line() {
+            let exposition::Line::Sample(sample) = line else { continue };
+            assert!(exposition::labels(sample.series).iter().all(|labels| labels.is_sorted() && !labels.is_empty()));
+            assert!(exposition::exemplar(sample.exemplar).is_none() || syntax == exposition::Syntax::OpenMetrics);
+        }
+    }
+}
+
+/// A translation is sound OTLP with the records that it counted, also once its joined lines are separated.
+fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> Result<(), CodecError>) {
+    let mut out = RequestBuilder::new(RECEIVED, usize::MAX);
+    let Ok(()) = translate(&mut out) else { return };
+    let (count, bytes_max, request) = (out.record_count(), out.bytes(), out.finish());
+    assert!(request.len() <= bytes_max + 64, "{} bytes, but {bytes_max} were announced", request.len());
+    let validation = match validate(&request, &limits(signal), RECEIVED) {
+        Ok(validation) => validation,
+        Err(error) => return assert!(!matches!(error, CodecError::Protobuf(_)), "a translation is sound: {error}"),
+    };
+    assert_eq!(validation.received as usize, count);
+    check_decodes(signal, &request, &validation);
+    if validation.has_joined_lines {
+        let separated = joined::separate(&request).expect("what was validated is protobuf");
+        assert!(separated.len() <= joined::separated_bytes_max(request.len()));
+        otlp_protobuf(signal, &separated);
+    }
 }
 
 /// Spans in protobuf.

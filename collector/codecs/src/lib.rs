@@ -11,15 +11,22 @@
 //! Start at [`otlp::records::validate`], or at [`remote_write::validate`] for what Prometheus sends; [`inflate::Inflater`]
 //! comes before it and [`otlp::response`] after it. [`mask`] rewrites a request without its secrets. [`log_line`]
 //! completes decoded log records.
+//!
+//! [`loki`], [`elasticsearch`], [`zipkin`], [`syslog`] and [`log_file`] are translations into OTLP, which all use
+//! [`translation::RequestBuilder`]. [`exposition`] reads the pages of Prometheus exporters.
 #![deny(clippy::indexing_slicing)]
 
 pub mod limits;
 
 pub mod deflate;
+pub mod elasticsearch;
 mod error;
+pub mod exposition;
 mod histogram;
 pub mod inflate;
+pub mod log_file;
 pub mod log_line;
+pub mod loki;
 pub mod mask;
 pub mod otlp;
 pub mod otlp_json;
@@ -27,6 +34,9 @@ mod pod_name;
 mod protobuf;
 mod proxies;
 pub mod remote_write;
+pub mod syslog;
+pub mod translation;
+pub mod zipkin;
 
 #[doc(hidden)]
 pub mod fuzz;

@@ -137,6 +137,29 @@ pub const LINE_CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
 /// How far a time without a zone may be from the observed time and still count as UTC. Zones are 15 minutes apart or more.
 pub const LINE_ZONELESS_SKEW_MAX: Duration = Duration::from_secs(7 * 60);
 
+/// How much of a plain line is searched for the ids of a trace.
+pub const LINE_IDS_BYTES_MAX: usize = 2_048;
+
+/// Most lines of a record before its stack trace; a later one is not recognised.
+pub const CRASH_LINES_BEFORE_MAX: usize = 64;
+
+/// Longest line of a file or message of syslog, and longest stack trace that is joined. The rest becomes further records.
+pub const LINE_BYTES_MAX: usize = 512 * 1024;
+const _: () = assert!(2 * LINE_BYTES_MAX as u64 <= RECORD_BYTES_MAX);
+
+/// Most attributes that a translation gives a record. Further fields stay together in one attribute.
+pub const TRANSLATED_ATTRIBUTES_MAX: usize = 512;
+const _: () = assert!(TRANSLATED_ATTRIBUTES_MAX < ATTRIBUTES_MAX as usize);
+
+/// Longest key that is made by joining the keys of nested objects. A deeper object is kept as its JSON.
+pub const FLATTENED_KEY_BYTES_MAX: usize = 128;
+
+/// Longest name of an index, as in Elasticsearch; the rest is cut.
+pub const INDEX_BYTES_MAX: usize = 255;
+
+/// How far a syslog time without a zone may be from the clock of some zone, and still count as that zone's.
+pub const SYSLOG_SKEW_MAX: Duration = Duration::from_secs(90);
+
 /// Keys remembered while surveying, so that a key that every record repeats is charged once.
 pub const KEYS_REMEMBERED: usize = 512;
 const _: () = assert!(KEYS_REMEMBERED.is_power_of_two());

@@ -15,19 +15,25 @@
 //!
 //! Start at [`fill`]. [`names`] lists what loggers call their fields.
 
+pub(crate) mod access;
 mod clues;
+pub(crate) mod crash;
 mod exception;
-mod level;
+pub(crate) mod header_time;
+mod ids;
+pub mod joined;
+pub(crate) mod level;
 mod names;
 mod plain;
 mod reader;
 mod resource;
-mod time;
+pub(crate) mod time;
 
 use crate::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, RECORD_CHARGE_BYTES};
 use basics::Timestamp;
 use exception::Exceptions;
-use model::{DecodedRecords, LineSyntax, TextColumn, ValueKind};
+use model::{DecodedRecords, LineSyntax, TextColumn, ValueKind, Zone};
+use names::Meaning;
 use reader::{Reader, Sent};
 use resource::Resources;
 use time::Window;
@@ -57,8 +63,10 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     for (row, ((((severity, kind), stream), (time, observed)), (trace_id, span_id))) in rows.enumerate() {
         let body = if matches!(kind, ValueKind::Str | ValueKind::Map) { batch.body.get(row) } else { "" };
         let is_line = *severity == 0 || LineSyntax::of(body.as_bytes()) != LineSyntax::Plain;
+        // A logging library names its logger. Without one, the severity is that of syslog, a label or an agent.
+        let is_text = is_line || batch.streams.get(*stream as usize).is_some_and(|stream| stream.scope_name.is_empty());
         let mut severity_text = batch.severity_text.get(row);
-        if is_line || has_names_for_all || (has_names && *time == 0) {
+        if is_text || has_names_for_all || (has_names && *time == 0) {
             let sent = Sent {
                 is_line,
                 has_severity: *severity != 0,
@@ -70,7 +78,7 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
             if has_names {
                 reader.attributes(&batch.attributes, row, &names);
             }
-            if is_line {
+            if is_text {
                 reader.body(body);
             }
             if let Some((number, text)) = reader.severity() {
@@ -97,6 +105,45 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     }
     exceptions.append_to(&mut batch.attributes);
     resources.remove_unused(batch);
+}
+
+/// Reads single lines before they become records. Its buffers are reused.
+#[derive(Debug, Default)]
+pub(crate) struct LineReader(Reader);
+
+impl LineReader {
+    /// The severity number that a line states or implies.
+    pub(crate) fn severity(&mut self, line: &str) -> Option<u8> {
+        self.read(line, Window::default());
+        self.0.severity().map(|(number, _)| number)
+    }
+
+    /// The time of a line, whatever its age. A date without a year is at most two days after `now`.
+    pub(crate) fn time(&mut self, line: &str, zone: Zone, now: Timestamp) -> Option<Timestamp> {
+        if LineSyntax::of(line.as_bytes()) == LineSyntax::Plain {
+            return header_time::find(line, now).map(|found| found.in_zone(zone));
+        }
+        self.read(line, Window::any(zone));
+        self.0.time.value.and_then(Timestamp::from_unsigned_nanos)
+    }
+
+    fn read(&mut self, line: &str, window: Window) {
+        let sent = Sent { is_line: true, has_severity: false, has_time: false, has_trace_id: true, has_span_id: true };
+        self.0.begin(sent, window);
+        self.0.body(line);
+    }
+}
+
+/// True for a key under which loggers write the level.
+pub(crate) fn is_level_key(key: &str) -> bool {
+    key == "detected_level" || names::of(key).is_some_and(|name| name.meaning == Meaning::Level)
+}
+
+/// The usual name of a key under which loggers write the id of a trace or a span.
+pub(crate) fn id_key(key: &str) -> Option<&'static str> {
+    let meaning = names::of(key)?.meaning;
+    let ids = [(Meaning::TraceId, "trace_id"), (Meaning::SpanId, "span_id"), (Meaning::Traceparent, "traceparent")];
+    ids.into_iter().find(|(known, _)| *known == meaning).map(|(_, name)| name)
 }
 
 /// The bytes of validation's estimate that are still free.

@@ -1,6 +1,7 @@
 //! Rewrites a request without its secrets, and without some of its records.
 //!
 //! A [`MaskRule`] finds secrets by the key of their field or by a pattern. The rewritten request has [`MARKER`] in their place.
+//! A preset leaves what is `harmless`, and any rule its exceptions.
 //!
 //! Always true:
 //! - only known fields are copied, and each text among them is searched: what cannot be walked is left out;
@@ -11,6 +12,7 @@
 
 mod escapes;
 mod forms;
+mod harmless;
 mod json;
 mod numbers;
 mod pairs;

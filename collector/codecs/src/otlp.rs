@@ -8,4 +8,4 @@ pub mod records;
 pub mod response;
 pub(crate) mod schema;
 pub(crate) mod severity;
-mod value;
+pub(crate) mod value;

@@ -12,7 +12,7 @@
 mod base64;
 mod names;
 mod number;
-mod reader;
+pub(crate) mod reader;
 mod transcoder;
 
 pub use transcoder::{JsonNotes, to_protobuf};

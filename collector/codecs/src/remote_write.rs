@@ -16,6 +16,7 @@
 mod histogram;
 mod metadata;
 pub mod v2;
+pub mod write;
 
 pub use metadata::{MetricType, WrittenMetadata};
 

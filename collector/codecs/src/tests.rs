@@ -15,3 +15,4 @@ mod memory;
 mod metrics;
 mod senders;
 mod spans;
+pub(crate) mod translated;

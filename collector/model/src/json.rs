@@ -258,7 +258,7 @@ fn escape_length(bytes: &[u8]) -> Option<usize> {
 ///
 /// Tests eight bytes at a time in a register: most strings are shorter than a vector search takes to start.
 #[inline]
-fn plain_length(bytes: &[u8]) -> Option<usize> {
+pub fn plain_length(bytes: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::from_le_bytes([1; 8]);
     // Sets the top bit of each byte below `bound`. Only the lowest such bit is exact.
     let below = |word: u64, bound: u8| word.wrapping_sub(ONES * u64::from(bound)) & !word & (ONES << 7);

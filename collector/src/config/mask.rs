@@ -19,6 +19,8 @@ pub struct MaskConfig {
     /// Custom rules. Matches are replaced by `[masked]`.
     #[schemars(length(max = 64))]
     pub rules: Vec<MaskRuleConfig>,
+    /// What no preset and no rule masks.
+    pub except: MaskExceptionsConfig,
     /// Rules that drop whole records. Dropped records are still acknowledged to the sender.
     #[schemars(length(max = 64))]
     pub drop: Vec<DropRuleConfig>,
@@ -56,9 +58,24 @@ pub struct MaskRuleConfig {
     /// Built-in rules to include in this rule.
     #[serde(default)]
     pub presets: Vec<MaskPreset>,
+    /// What this rule does not mask.
+    #[serde(default)]
+    pub except: MaskExceptionsConfig,
     /// The tenants that the rule applies to; all by default.
     #[serde(default)]
     pub tenants: Vec<String>,
+}
+
+/// Exceptions from masking.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct MaskExceptionsConfig {
+    /// Keys whose values are kept, such as `next_page_token`. Case-insensitive; `*` is a wildcard.
+    #[schemars(length(max = 256))]
+    pub fields: Vec<String>,
+    /// Regular expressions. A value is kept if one matches all of it.
+    #[schemars(length(max = 16))]
+    pub values: Vec<String>,
 }
 
 /// A rule that drops records.
@@ -105,7 +122,9 @@ impl MaskConfig {
             check_name(&rule.name, &key, &mut names, check);
             check_tenants(&rule.tenants, &key, check);
             rule.check(&key, check);
+            rule.except.check(&key, check);
         }
+        self.except.check(KEY, check);
         let mut names = Vec::new();
         for (index, rule) in self.drop.iter().enumerate() {
             let key = format!("{KEY}.drop[{index}]");
@@ -126,8 +145,13 @@ impl MaskConfig {
     /// The compiled rules, if there are any.
     pub(super) fn settings(&self) -> Result<Option<MaskSettings>, InvalidMaskRule> {
         let presets = Preset::ALL.into_iter().filter(|preset| self.presets.iter().any(|own| own.preset() == *preset));
-        let presets = presets.map(|preset| named(preset.name(), &[], MaskRule::new(&[preset], &[], &[])));
-        let rules = self.rules.iter().map(|rule| named(&rule.name, &rule.tenants, rule.compile()));
+        let presets = presets.map(|preset| {
+            named(preset.name(), &[], with_exceptions(MaskRule::new(&[preset], &[], &[]), &[&self.except]))
+        });
+        let rules = self.rules.iter();
+        let rules = rules.map(|rule| {
+            named(&rule.name, &rule.tenants, with_exceptions(rule.compile(), &[&self.except, &rule.except]))
+        });
         let drops = self.drop.iter().map(|rule| named(&rule.name, &rule.tenants, rule.compile()));
         let masks: Vec<_> = presets.chain(rules).collect::<Result<_, _>>()?;
         let drops: Vec<_> = drops.collect::<Result<_, _>>()?;
@@ -183,6 +207,25 @@ impl MaskRuleConfig {
             [&self.fields, &self.patterns].map(|texts| texts.iter().map(String::as_str).collect::<Vec<_>>());
         MaskRule::new(&presets, &fields, &patterns)
     }
+}
+
+impl MaskExceptionsConfig {
+    /// `parent` is the key of the rule or the section.
+    fn check(&self, parent: &str, check: &mut Check<'_>) {
+        if let Err(error) = with_exceptions(MaskRule::new(&[], &[], &[]), &[self]) {
+            let allowed = "fields such as next_page_token or *_name, and values that are regular expressions";
+            check.refuse(&[&format!("{parent}.except")], error.to_string(), allowed);
+        }
+    }
+}
+
+fn with_exceptions(
+    rule: Result<MaskRule, MaskRuleError>,
+    all: &[&MaskExceptionsConfig],
+) -> Result<MaskRule, MaskRuleError> {
+    let fields: Vec<&str> = all.iter().flat_map(|one| &one.fields).map(String::as_str).collect();
+    let values: Vec<&str> = all.iter().flat_map(|one| &one.values).map(String::as_str).collect();
+    rule?.except(&fields, &values)
 }
 
 impl DropRuleConfig {

@@ -588,6 +588,6 @@ pub(super) fn encoded(text: &str) -> String {
 
 /// Unused by the handlers here; names the body that the server hands them.
 #[expect(dead_code, reason = "keeps the harness honest about the type that production uses")]
-fn accepts_the_body_of_the_kit(receiver: &receivers::OtlpReceiver, request: Request<Body>) -> impl Future {
+fn accepts_the_body_of_the_kit(receiver: &receivers::Receiver, request: Request<Body>) -> impl Future {
     receiver.handle(request)
 }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const OTLP_RECEIVER: ServiceKind = ServiceKind {
+pub(crate) const OTLP_RECEIVER: ServiceKind = ServiceKind {
     name: "collector",
     url_option: "--otlp",
     url_examples: super::OTLP_DEFAULT,
@@ -79,7 +79,7 @@ impl Sender {
         let timeout = Instant::now() + TIMEOUT;
         loop {
             let response = self.0.post(path.text(), body.clone()).await?;
-            let (status, pause) = (response.status(), pause(response.headers()));
+            let (status, pause) = (response.status(), pause_after(response.headers()));
             match status {
                 StatusCode::OK => {
                     let refused = rejected(path, &self.0.json(response).await?).min(count);
@@ -108,7 +108,7 @@ fn rejected(path: Path, response: &Value) -> u64 {
 }
 
 /// How long the server asks the sender to wait.
-fn pause(headers: &HeaderMap) -> Duration {
+pub(crate) fn pause_after(headers: &HeaderMap) -> Duration {
     let seconds = headers.get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()?.trim().parse().ok());
     seconds.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, PAUSE_MAX)
 }

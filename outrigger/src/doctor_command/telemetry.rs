@@ -7,7 +7,7 @@ use crate::logs_command::view::escaped;
 use crate::plural::counted;
 use crate::traces_command::{get, list};
 use api_types::completeness::MISSING;
-use api_types::ingestion::{Advice, AdviceList, IngestPage, RefusedRequest, RefusedRequests};
+use api_types::ingestion::{Account, Advice, AdviceList, IngestPage, RefusedRequest, RefusedRequests};
 use api_types::search::QueryTable;
 use basics::Clock;
 use serde_json::{Value, json};
@@ -30,7 +30,9 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     let mut found = advice(connection, since).await;
     found.extend(overflow(connection).await);
     found.extend(refusals(connection, since).await);
-    found.extend(ledger(connection).await);
+    let accounts = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode);
+    let accounts = accounts.map(|IngestPage { accounts, .. }| accounts).unwrap_or_default();
+    found.extend(ledger(&accounts));
     found.extend(stalls(connection, since).await);
     if all.is_empty() && spans.is_empty() {
         found.insert(
@@ -45,6 +47,7 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
         let count = all.keys().chain(spans.keys()).collect::<std::collections::BTreeSet<_>>().len();
         found.push(Finding::ok(format!("{}, no problems found", counted(count, "service"))));
     }
+    found.extend(protocols(&accounts));
     found
 }
 
@@ -128,10 +131,11 @@ async fn refusals(connection: &Connection, since: &str) -> Vec<Finding> {
     let start = service::SystemClock::new().now().saturating_sub(since);
     let finding = |one: &RefusedRequest<'_>| {
         let what = format!(
-            "{} from {} to {} refused: {}",
+            "{} from {} to {}{}: {}",
             counted(one.requests, "request"),
             one.address,
             one.path,
+            if one.reason == "rejected" { "" } else { " refused" },
             one.message
         );
         Finding::warn(escaped(&what), escaped(&one.remedy))
@@ -139,14 +143,27 @@ async fn refusals(connection: &Connection, since: &str) -> Vec<Finding> {
     refused.iter().filter(|one| one.time.timestamp() >= start).map(finding).collect()
 }
 
-/// Reports what was rejected since the start.
-async fn ledger(connection: &Connection) -> Vec<Finding> {
-    let Ok(IngestPage { accounts, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
-        return Vec::new();
-    };
+/// Lists the ways by which records have come.
+fn protocols(accounts: &[Account]) -> Option<Finding> {
+    let mut counts = BTreeMap::<&str, u64>::new();
+    for (protocol, count) in
+        accounts.iter().filter(|account| account.tenant != "_self").flat_map(|account| &account.received_by_protocol)
+    {
+        *counts.entry(protocol).or_default() += count;
+    }
+    let counts: Vec<String> = counts.iter().map(|(protocol, count)| format!("{} {count}", escaped(protocol))).collect();
+    (!counts.is_empty()).then(|| Finding::ok(format!("records received since start-up: {}", counts.join(", "))))
+}
+
+/// Reports what was rejected or dropped since the start.
+fn ledger(accounts: &[Account]) -> Vec<Finding> {
     let mut found = Vec::new();
-    for account in &accounts {
+    for account in accounts {
         let signal = escaped(&account.signal);
+        if let Some(count) = account.dropped.get("overload") {
+            let advice = "send syslog over TCP, whose senders wait, or raise the tenant's quota or memory.budget";
+            found.push(Finding::warn(format!("{signal}: {count} syslog messages dropped since start-up"), advice));
+        }
         for (reason, count) in &account.rejected {
             let advice = match reason.as_str() {
                 "clock_ahead" => "a sender's clock is ahead; synchronise it with NTP",

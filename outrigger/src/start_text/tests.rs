@@ -2,6 +2,8 @@ use super::*;
 
 fn facts() -> StartFacts {
     let collector = CollectorFacts {
+        syslog: Vec::new(),
+        scrape_files: Vec::new(),
         oidc: None,
         bucket: None,
         addresses: Addresses {

@@ -4,6 +4,7 @@ use crate::ready::Need::{self, Machine, Script, System, Tools, Unpacked};
 use crate::release;
 
 pub(super) const LINUX: Need = Machine("Linux", "test \"$(uname)\" = Linux");
+pub(super) const APT: Need = Machine("apt-get, to unpack Debian's packages", "command -v apt-get");
 pub(super) const RUSTUP: Need = Machine("rustup (https://rustup.rs)", "command -v rustup");
 pub(super) const MICROMAMBA: Need = Machine("micromamba (https://mamba.readthedocs.io)", "command -v micromamba");
 pub(super) const DOCKER: Need =
@@ -35,6 +36,9 @@ pub(super) const KOREAN_FONTS: Need = System("fonts-noto-cjk", "test -d /usr/sha
 
 pub(super) const REDIS: Need = Unpacked("redis-server", "redis-server --version && redis-cli --version");
 pub(super) const PROMETHEUS: Need = Unpacked("prometheus", "command -v prometheus && command -v promtool");
+pub(super) const NODE_EXPORTER: Need = Unpacked("prometheus-node-exporter", "command -v prometheus-node-exporter");
+pub(super) const NGINX: Need = Unpacked("nginx", "nginx -v");
+pub(super) const HAPROXY: Need = Unpacked("haproxy", "haproxy -v");
 pub(super) const ALERTMANAGER: Need = Unpacked("prometheus-alertmanager", "command -v prometheus-alertmanager");
 pub(super) const RABBITMQ: Need =
     Unpacked("rabbitmq-server", "test -d /usr/lib/rabbitmq/bin || test -d \"$UNPACKED/usr/lib/rabbitmq/bin\"");
@@ -65,5 +69,7 @@ pub(super) const NATIVE_CLIENTS: Need = Script(
     "tests/real-input/queue/clients/prepare.sh",
     "Spring Cloud Stream, confluent-kafka, and generators of clients",
 );
+pub(super) const SHIPPERS: Need =
+    Script("tests/real-input/shippers/prepare.sh", "rsyslog, syslog-ng, and clients of Loki, Elasticsearch and Zipkin");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");

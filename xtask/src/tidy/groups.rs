@@ -94,6 +94,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("scheduler", Query),
     no_io("pipeline", Ingest),
     with_io("receivers", Ingest),
+    with_io("scraper", Ingest),
     with_io("forwarder", Ingest),
     with_io("maintenance", Ingest),
     with_io("bucket", ScaleOut),

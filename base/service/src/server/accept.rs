@@ -22,9 +22,12 @@ pub struct Listener {
 }
 
 /// The result of waiting for a connection.
-pub(crate) enum Arrival {
+pub enum Arrival {
+    /// A new connection.
     Connection {
+        /// Its socket.
         stream: TcpStream,
+        /// Its other end.
         peer: SocketAddr,
     },
     /// Nothing to serve; go on.
@@ -59,11 +62,13 @@ impl Listener {
         self.address
     }
 
-    pub(crate) fn tls(&self) -> Option<Arc<Tls>> {
+    /// The TLS that its connections must speak.
+    pub fn tls(&self) -> Option<Arc<Tls>> {
         self.tls.clone()
     }
 
-    pub(crate) async fn accept(&mut self) -> Arrival {
+    /// Waits for a connection. It is safe to cancel.
+    pub async fn accept(&mut self) -> Arrival {
         match self.tcp.accept().await {
             Ok((stream, peer)) => {
                 // Answers are small and written whole; waiting to fill a packet only delays them.

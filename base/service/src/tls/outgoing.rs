@@ -3,9 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls::{ClientConfig, RootCertStore};
+use rustls::client::WantsClientCert;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::WebPkiSupportedAlgorithms;
+use rustls::crypto::ring::default_provider;
+use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore, SignatureScheme, WantsVerifier};
 use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
 use super::{TlsError, authorities, cannot, certificates, pair, unusable};
 
@@ -40,11 +44,67 @@ pub struct IdentityFiles {
 /// # Errors
 /// [`TlsError`], naming the files.
 pub fn client_config(files: &ClientTlsFiles) -> Result<ClientConfig, TlsError> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(unusable("the TLS versions"))?
-        .with_root_certificates(roots(files.ca.as_deref())?);
-    match &files.identity {
+    with_identity(builder()?.with_root_certificates(roots(files.ca.as_deref())?), files.identity.as_ref())
+}
+
+/// Like [`client_config`], towards a server with any certificate. Only for an operator who has asked for that.
+///
+/// # Errors
+/// [`TlsError`], naming the files.
+pub fn unverified_client_config(identity: Option<&IdentityFiles>) -> Result<ClientConfig, TlsError> {
+    let verifier = AnyCertificate(default_provider().signature_verification_algorithms);
+    with_identity(builder()?.dangerous().with_custom_certificate_verifier(Arc::new(verifier)), identity)
+}
+
+/// Accepts every certificate whose key the server has.
+#[derive(Debug)]
+struct AnyCertificate(WebPkiSupportedAlgorithms);
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        rustls::crypto::verify_tls12_signature(message, certificate, signed, &self.0)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        rustls::crypto::verify_tls13_signature(message, certificate, signed, &self.0)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.supported_schemes()
+    }
+}
+
+fn builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, TlsError> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()));
+    builder.with_safe_default_protocol_versions().map_err(unusable("the TLS versions"))
+}
+
+fn with_identity(
+    builder: ConfigBuilder<ClientConfig, WantsClientCert>,
+    identity: Option<&IdentityFiles>,
+) -> Result<ClientConfig, TlsError> {
+    match identity {
         None => Ok(builder.with_no_client_auth()),
         Some(identity) => {
             let chain = certificates("a certificate", &identity.certificate)?;

@@ -1,8 +1,8 @@
 //! Exceptions, under the attribute names that OpenTelemetry has for them.
 
-use super::Allowance;
 use super::names::Text;
 use super::reader::Texts;
+use super::{Allowance, crash};
 use crate::limits::{ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES};
 use model::{AttributeRows, TextColumn, ValueKind, json};
 use std::mem::take;
@@ -103,18 +103,7 @@ pub(super) fn is_nothing(text: &str) -> bool {
 /// The type and the message in `java.io.IOException: disk full`. It is the first line of a stack trace, or in Python
 /// the first line without indentation after the frames.
 fn headline(stack: &str) -> Option<(&str, &str)> {
-    let line = match stack.rsplit_once("Traceback (most recent call last):\n") {
-        Some((_, frames)) => frames.lines().find(|line| !line.starts_with(' '))?,
-        None => stack.lines().next()?,
-    };
-    let (kind, message) = line.split_once(": ").unwrap_or((line, ""));
-    let is_name = kind.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b':' | b'_' | b'$'));
-    let class =
-        kind.rsplit(['.', ':']).next().filter(|class| class.starts_with(|first: char| first.is_ascii_uppercase()))?;
-    // `Timeout: 5s` is a sentence, and a stack trace of Go begins with a function such as `main.Charge`.
-    let is_type =
-        class.contains("Error") || class.contains("Exception") || class.len() < kind.len() && !message.is_empty();
-    (is_name && is_type).then_some((kind, message))
+    crash::python_headline(stack).or_else(|| crash::headline(stack.lines().next()?))
 }
 
 /// Writes a JSON array of frames with one line for each. A frame is a text, or an object with its parts.

@@ -32,7 +32,7 @@ const OTHER_NAMES: [(&str, Level); 22] = [
 ];
 
 /// The severity number of a level's name.
-pub(super) fn of_text(text: &str) -> Option<u8> {
+pub(crate) fn of_text(text: &str) -> Option<u8> {
     let level = match text.as_bytes() {
         name if name.len() as u64 > SEVERITY_TEXT_CHARGE_BYTES => None,
         name => match severity::of_text(name) {
@@ -67,7 +67,7 @@ pub(super) fn status(text: &str) -> Option<u16> {
 }
 
 /// The level of a line of an access log.
-pub(super) fn of_status(status: u16, has_failure_flags: bool) -> Level {
+pub(crate) fn of_status(status: u16, has_failure_flags: bool) -> Level {
     match status {
         500.. => Level::Error,
         0 if has_failure_flags => Level::Error,

@@ -1,7 +1,7 @@
 //! The level of a line of plain text, where it stands in the header that a logger writes before the message.
 //!
-//! A header consists of numbers (dates, times, process ids), time zones, groups in brackets and separators. The first
-//! word that is none of these must be the level, or the line has none. A word within a sentence is therefore never taken.
+//! A header consists of numbers (dates, times, process ids), time zones, groups in brackets, separators and, after a
+//! time, pairs such as `trace_id=…`. The first word that is none of these must be the level, or the line has none. A word within a sentence is therefore never taken.
 
 use super::level;
 use super::names::Meaning;
@@ -32,6 +32,10 @@ pub(super) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         } else if word.starts_with(|first: char| first.is_ascii_digit()) {
             // zerolog's console omits the seconds.
             has_clock |= matches!(word.as_bytes(), [.., b':', _, _, b'A' | b'P', b'M']);
+        } else if let Some((key, value)) = word.split_once('=').filter(|_| has_clock) {
+            if matches!(key, "level" | "lvl") && is_level(value) {
+                return show(Meaning::Level, value);
+            }
         } else if !is_separator(word) {
             let is_after_group = has_clock && previous.ends_with(']');
             let label = word.split(':').next().unwrap_or(word);
@@ -183,16 +187,10 @@ fn access_log(request: &str, time: &str, show: &mut dyn FnMut(Meaning, &str)) ->
     show(Meaning::Time, time);
     show(Meaning::Request, request);
     show(Meaning::ResponseFlags, words.next()?);
-    // The default formats have no ids, and operators append them.
-    for word in words {
-        let (key, value) = word.split_once('=').unwrap_or(("", word));
-        match (key, value.trim_matches('"')) {
-            ("trace_id", id) => show(Meaning::TraceId, id),
-            ("span_id", id) => show(Meaning::SpanId, id),
-            (_, header) if header.len() == TRACEPARENT_BYTES && header.starts_with("00-") => {
-                show(Meaning::Traceparent, header)
-            }
-            _ => {}
+    // The default formats have no ids, and operators append the header.
+    for value in words.filter_map(|word| word.rsplit('=').next()).map(|value| value.trim_matches('"')) {
+        if value.len() == TRACEPARENT_BYTES && value.starts_with("00-") {
+            show(Meaning::Traceparent, value);
         }
     }
     Some(())

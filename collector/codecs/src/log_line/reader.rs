@@ -5,7 +5,7 @@
 use super::clues::{self, Clues};
 use super::names::{self, Meaning, Name, Text};
 use super::time::Window;
-use super::{exception, level, plain, time};
+use super::{crash, exception, ids, level, plain, time};
 use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_NAME_BYTES_MAX};
 use model::logfmt::{self, Written};
 use model::{AttributeRows, Level, LineSyntax, SpanId, TraceId, ValueKind, WRAPPERS_MAX, json};
@@ -150,6 +150,8 @@ const RANKS: u8 = 8;
 const HELD_BACK_RANK: u8 = RANKS - 1;
 const ATTRIBUTES: Source = Source { rank: 0, depth: 1 };
 const BODY: Source = Source { rank: 4 * RANKS, depth: 0 };
+/// A plain line, even one in an attribute, says less than a structured body.
+const PLAIN: Source = Source { rank: BODY.rank + RANKS, depth: 0 };
 
 impl Source {
     /// The line within a wrapper. Its fields outrank those of a wrapper in the body.
@@ -243,12 +245,7 @@ impl Reader {
         self.as_one_line(source, |reader| match LineSyntax::of(line.as_bytes()) {
             LineSyntax::Json => reader.object(line, source),
             LineSyntax::Logfmt => reader.pairs(line, source),
-            LineSyntax::Plain if reader.severity.rank == 0 && reader.trace_id.rank == 0 => {}
-            LineSyntax::Plain if plain::has_colours(line) => reader.with_buffer(|reader, buffer| {
-                plain::push_without_colours(line, buffer);
-                reader.plain(buffer, source);
-            }),
-            LineSyntax::Plain => reader.plain(line, source),
+            LineSyntax::Plain => reader.plain(line),
         });
     }
 
@@ -265,10 +262,36 @@ impl Reader {
         self.time.offer(rank, || clues.time());
     }
 
-    fn plain(&mut self, line: &str, source: Source) {
-        // A plain line in an attribute says less than a structured body.
-        let source = Source { rank: BODY.rank + RANKS, ..source };
-        plain::read(line, &mut |meaning, text| self.field("", Name { meaning, rank: 0 }, Raw::Text(text), source));
+    fn plain(&mut self, line: &str) {
+        if plain::has_colours(line) {
+            self.with_buffer(|reader, buffer| {
+                plain::push_without_colours(line, buffer);
+                reader.header(buffer);
+            });
+        } else {
+            self.header(line);
+        }
+        let Some(crash) = crash::find(line) else { return };
+        if self.severity.offer(PLAIN.rank + HELD_BACK_RANK, || Some(Level::Error.lowest().0)) {
+            self.severity_text.clear();
+        }
+        let stack = line.get(crash.start..).filter(|stack| stack.trim_end().contains('\n')).unwrap_or("");
+        let parts =
+            [(Text::ExceptionType, crash.kind), (Text::ExceptionMessage, crash.message), (Text::StackTrace, stack)];
+        for (field, text) in parts {
+            self.texts.offer(field, PLAIN.rank, |out| out.push_str(text));
+        }
+    }
+
+    fn header(&mut self, line: &str) {
+        let (needs_level, needs_ids) = (self.severity.rank > 0, self.trace_id.rank > 0);
+        let mut show = |meaning, text: &str| self.field("", Name { meaning, rank: 0 }, Raw::Text(text), PLAIN);
+        if needs_level {
+            plain::read(line, &mut show);
+        }
+        if needs_ids {
+            ids::read(line, &mut show);
+        }
     }
 
     /// Reads a line that is a JSON object. If the line breaks off, the members before the break count.

@@ -2,6 +2,7 @@ use super::*;
 use crate::limits::LINE_STREAMS_MAX;
 use crate::otlp::records::{decode, validate};
 use crate::tests::build::{RECEIVED, any, attribute, map, request, string, wide_limits};
+use crate::tests::translated::{CRASHES, with_ids};
 use model::{Severity, Signal, SpanId, TraceId};
 use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value};
@@ -506,4 +507,69 @@ proptest! {
     fn no_line_breaks_the_bounds(start in prop::sample::select(&["", "{\"time\":", "{\"log\":\"", "time="][..]), pieces in prop::collection::vec(prop::sample::select(PIECES), 0..12)) {
         crate::fuzz::log_line(format!("{start}{}", pieces.concat()).as_bytes());
     }
+}
+
+#[test]
+fn a_plain_line_leads_to_its_trace() {
+    for body in [
+        "2027-01-15T07:59:00.190Z ERROR 1 --- [pay] [exec-1] [TRACE-SPAN] a.Pay : failed",
+        "2027-01-15 07:59:00.190 ERROR [pay,TRACE,SPAN] 1 --- [exec-1] a.Pay : failed",
+        "2027-01-15 07:59:00,190 ERROR [pay] [pay.py:9] [trace_id=TRACE span_id=SPAN resource.service.name=pay] - failed",
+        "2027-01-15T07:59:00.190Z trace_id=TRACE span_id=SPAN trace_flags=01 ERROR 1 --- [exec-1] a.Pay : failed",
+        "07:59:00 ERROR failed {\"parentSpanId\": \"1111111111111111\", \"traceId\": \"TRACE\", \"spanId\": \"SPAN\"}",
+        "2027-01-15T07:59:00Z level=error traceparent=00-TRACE-SPAN-01",
+    ] {
+        check(body, "error TRACE SPAN");
+    }
+    check(
+        "07:59:00 INFO [trace_id=0 span_id=0] [                                 -                ] order TRACE",
+        "info",
+    );
+}
+
+#[test]
+fn a_crash_is_an_error_with_its_exception() {
+    for (crash, kind, message) in CRASHES {
+        let shown = shown(&filled(&request(vec![line(crash)])), 0);
+        let level = if crash.starts_with("panic") { "fatal" } else { "error" };
+        assert_eq!(
+            shown,
+            format!("{level} type={kind} message={message} stacktrace={}", crash.trim_start_matches('\n'))
+        );
+    }
+    check(
+        "Exception in thread \"main\" java.lang.OutOfMemoryError: Java heap space",
+        "error type=java.lang.OutOfMemoryError message=Java heap space",
+    );
+    let stack = "java.lang.IllegalStateException: no card\n\tat a.Pay(Pay.java:1)";
+    check(
+        &format!("07:59:00 WARN retrying\n{stack}"),
+        &format!("warn type=java.lang.IllegalStateException message=no card stacktrace={stack}"),
+    );
+    for body in ["caught java.io.IOException: retrying", "Exceptions: 0\n  at most 3", "panic button pressed"] {
+        check(body, "");
+    }
+}
+
+#[test]
+fn a_crash_that_an_agent_joined_to_an_info_line_is_separated() {
+    let separated = |body: &str| {
+        let sent = request(vec![line("first"), LogRecord { severity_text: "INFO".into(), ..line(body) }, line("last")]);
+        let sent = sent.encode_to_vec();
+        let is_joined = validate(&sent, &wide_limits(), RECEIVED).unwrap().has_joined_lines;
+        let bytes = joined::separate(&sent).unwrap();
+        assert_eq!(is_joined, bytes != sent);
+        filled(&ExportLogsServiceRequest::decode(&bytes[..]).unwrap())
+    };
+    for (crash, kind, _) in CRASHES {
+        for info in [r#"{"level":"info","msg":"served","order":7}"#, "07:59:00 INFO served"] {
+            let batch = separated(&format!("{info}\n{crash}"));
+            let crash = with_ids(crash.trim_start_matches('\n'));
+            assert_eq!(batch.body.iter().collect::<Vec<_>>(), ["first", info, &crash, "last"]);
+            assert!(shown(&batch, 1) == "info" && shown(&batch, 2).contains(&format!(" type={kind} ")), "{batch:?}");
+        }
+        assert_eq!(separated(&format!("07:59:00 ERROR failed\n{crash}")).len(), 3);
+    }
+    assert_eq!(separated("{\"a\":1}\nany text").len(), 4);
+    assert_eq!(separated("{\n  \"a\": 1\n}\n").len(), 3);
 }

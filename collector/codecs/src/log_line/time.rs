@@ -6,24 +6,35 @@
 use super::Bounds;
 use crate::limits::{LINE_AGE_MAX, LINE_CLOCK_SKEW_MAX, LINE_ZONELESS_SKEW_MAX};
 use basics::Timestamp;
-use model::json;
+use model::{Zone, json};
 
 /// The times that a line may have.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Window {
+pub(crate) struct Window {
     received: i64,
     oldest: i64,
     /// The observed time, else the time of receipt.
     judged: i64,
+    /// Set before admission, when every time is believed. It is the zone of times that name none.
+    zone: Option<Zone>,
 }
 
 impl Window {
     pub(super) fn new(bounds: &Bounds, observed_unix_nano: u64) -> Window {
         let observed = i64::try_from(observed_unix_nano).ok().filter(|observed| *observed != 0);
-        Window { received: bounds.received.0, oldest: bounds.oldest.0, judged: observed.unwrap_or(bounds.received.0) }
+        let judged = observed.unwrap_or(bounds.received.0);
+        Window { received: bounds.received.0, oldest: bounds.oldest.0, judged, zone: None }
+    }
+
+    /// Every time since 1970, for a record that admission has yet to judge.
+    pub(crate) fn any(zone: Zone) -> Window {
+        Window { zone: Some(zone), ..Window::default() }
     }
 
     fn admit(self, time: Timestamp) -> Option<u64> {
+        if self.zone.is_some() {
+            return u64::try_from(time.0).ok();
+        }
         let (received, judged) = (Timestamp(self.received), Timestamp(self.judged));
         let is_recent =
             (received.saturating_sub(LINE_AGE_MAX)..=received.saturating_add(LINE_CLOCK_SKEW_MAX)).contains(&time);
@@ -33,13 +44,16 @@ impl Window {
 
     /// A time without a zone is UTC only if it is too close to the judged time for any other zone.
     fn admit_zoneless(self, time: Timestamp) -> Option<u64> {
+        if let Some(zone) = self.zone {
+            return self.admit(zone.moment_of(time));
+        }
         let is_close = u128::from(time.0.abs_diff(self.judged)) <= LINE_ZONELESS_SKEW_MAX.as_nanos();
         self.admit(time).filter(|_| is_close)
     }
 }
 
 /// Reads a date and time, or a number of seconds, milliseconds, microseconds or nanoseconds since 1970.
-pub(super) fn of_text(text: &str, window: Window) -> Option<u64> {
+pub(crate) fn of_text(text: &str, window: Window) -> Option<u64> {
     match text.as_bytes() {
         [_, _, _, _, b'-' | b'/', _, _, b'-' | b'/', ..] => {
             // A date alone is not the time of a record.
@@ -100,16 +114,21 @@ fn of_parts(mut clock: [u8; CLOCK_BYTES], rest: &str, window: Window) -> Option<
 
 /// Reads `25/Dec/2026:10:30:00 +0900`.
 fn of_common_log_format(text: &str, window: Window) -> Option<u64> {
-    const MONTHS: [&[u8; 3]; 12] =
-        [b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec"];
     let (date, rest) = text.split_once(':')?;
     let (time, zone) = rest.split_at_checked(8)?;
     let [d0, d1, b'/', m0, m1, m2, b'/', y0, y1, y2, y3] = *date.as_bytes() else { return None };
-    let (month, _) = (1u8..).zip(MONTHS).find(|(_, name)| **name == [m0, m1, m2])?;
+    let month = month_of(&[m0, m1, m2])?;
     let mut clock = [0; CLOCK_BYTES];
     *clock.first_chunk_mut()? = [y0, y1, y2, y3, b'-', b'0' + month / 10, b'0' + month % 10, b'-', d0, d1, b'T'];
     *clock.last_chunk_mut::<8>()? = time.as_bytes().try_into().ok()?;
     of_parts(clock, zone, window)
+}
+
+/// The number of a month, from `Jan` to `Dec`.
+pub(crate) fn month_of(name: &[u8]) -> Option<u8> {
+    const MONTHS: [&[u8]; 12] =
+        [b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov", b"Dec"];
+    (1u8..).zip(MONTHS).find(|(_, known)| *known == name).map(|(month, _)| month)
 }
 
 /// The count of whole digits tells the unit, from the year 2001 to 2262.
@@ -127,7 +146,7 @@ fn of_number(text: &str) -> Option<Timestamp> {
 }
 
 /// The first `places` digits of a fraction, as a number.
-fn scaled_fraction(fraction: &str, places: usize) -> Option<i64> {
+pub(super) fn scaled_fraction(fraction: &str, places: usize) -> Option<i64> {
     let mut digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(places);
     digits.try_fold(0i64, |number, digit| digit.is_ascii_digit().then(|| number * 10 + i64::from(digit - b'0')))
 }

@@ -23,6 +23,7 @@ pub(super) struct Token {
     pub(super) range: Range<usize>,
 }
 
+#[derive(Clone)]
 pub(super) struct Tokens<'a> {
     text: &'a [u8],
     at: usize,

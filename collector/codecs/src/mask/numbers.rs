@@ -46,7 +46,7 @@ const EPOCH_MILLIS: Range<u64> = 1_400_000_000_000..2_200_000_000_000;
 /// The end of a key or text that says that the next number is an id or a time. 32 hexadecimal digits precede the id of a span.
 static ID_NAME: LazyLock<Regex> = LazyLock::new(|| {
     let names = concat!(
-        r"(?i-u)(?:(?:trace|span|parent|order|\bord|invoice|tracking|(?u:주문|송장))s?[\W_]?(?:id|no|num|number|(?u:번호))?",
+        r"(?i-u)(?:(?:trace|span|parent|order|\bord|invoice|tracking|barcode|gtin|\bean|\bupc|isbn|\bsku|(?u:주문|송장|바코드))s?[\W_]?(?:id|no|num|number|(?u:번호))?",
         r"|(?:request|correlation|message|transaction|event)[\W_]?id|time|timestamp)[[:punct:] ]{0,4}$|[0-9a-f]{32}[-:,/]$",
     );
     Regex::new(names).expect("the expression is constant")
@@ -70,8 +70,10 @@ impl NumberKind {
                 (NumberKind::Card, DIGITS_MIN..=CARD_DIGITS_MAX) => (is_card(digits) && is_plain()).then_some(from),
                 (NumberKind::KoreanResident, 6) => grouped_resident_end(text, digits, from),
                 (NumberKind::KoreanResident, DIGITS_MIN) => {
-                    let is_no_time = || !EPOCH_MILLIS.contains(&value(digits)) || RESIDENT_NAME.is_match(name);
-                    (is_resident(head(digits, 6), tail(digits, 6)) && is_no_time() && is_plain()).then_some(from)
+                    let is_other = || {
+                        (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits)) && !RESIDENT_NAME.is_match(name)
+                    };
+                    (is_resident(head(digits, 6), tail(digits, 6)) && !is_other() && is_plain()).then_some(from)
                 }
                 (NumberKind::Card | NumberKind::KoreanResident, _) => None,
             };
@@ -157,6 +159,22 @@ fn grouped_resident_end(text: &[u8], date: &[u8], date_end: usize) -> Option<usi
         let serial = head(serial, digits_end(serial, 0));
         is_resident(date, serial).then_some(date_end + separator.len() + serial.len())
     })
+}
+
+/// True for 13 digits with the check digit of EAN-13, and without the one that a person born before 2000 would have.
+fn is_barcode(digits: &[u8]) -> bool {
+    let sum = |weights: &[u32]| {
+        digits.iter().zip(weights).map(|(digit, weight)| u32::from(digit - b'0') * weight).sum::<u32>()
+    };
+    let remainder = sum(&[2, 3, 4, 5, 6, 7, 8, 9, 2, 3, 4, 5]) % 11;
+    let of_resident = match digits.get(6) {
+        Some(b'1' | b'2') => (11 - remainder) % 10,
+        Some(b'5' | b'6') => (13 - remainder) % 10,
+        // A number that was issued since October 2020 has none.
+        _ if head(digits, 2) < &b"30"[..] => return false,
+        _ => u32::MAX,
+    };
+    sum(&[1, 3, 1, 3, 1, 3, 1, 3, 1, 3, 1, 3, 1]) % 10 == 0 && value(tail(digits, 12)) != u64::from(of_resident)
 }
 
 /// Checks the date of birth. The first digit of the serial gives its century; 5 to 8 are those of foreigners. Numbers issued since

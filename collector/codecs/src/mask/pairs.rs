@@ -100,6 +100,13 @@ impl Pair {
     }
 }
 
+/// The key of the value that begins at `start`, as in `key=` or `"key": "`.
+pub(super) fn key_of_value(text: &[u8], start: usize) -> Option<&[u8]> {
+    let end = run_start(text, start, |byte| byte == b' ' || is_quote(byte));
+    head(text, end).last().filter(|separator| matches!(separator, b'=' | b':'))?;
+    text.get(key_before(text, end - 1)?)
+}
+
 /// Forms write paths as `user[password]`.
 fn is_path_byte(byte: u8) -> bool {
     is_key_byte(byte) || byte == b'[' || byte == b']'

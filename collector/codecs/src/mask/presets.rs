@@ -60,10 +60,27 @@ const TOKEN_PATTERNS: &[ReadyPattern] = &[
             r"|(?:xox[abeprs]-|xapp-)[\w-]{10,}",
             r"|bot\d{6,12}:[\w-]{30,}",
             r"|(?:ya29|hv[sbr]|SG)\.[\w-]{20,}(?:\.[\w-]+)*)",
-            r"|hooks\.slack\.com/services/(?<secret>[\w/]{20,})",
         ),
         always,
     ),
+    // The addresses of chats. Telegram's has a prefix above, and Google Chat's has the field `token`.
+    (
+        concat!(
+            r"(?-u)(?:hooks\.slack\.com/(?:services|workflows|triggers)/",
+            r"|/api(?:/v\d+)?/webhooks/\d+/",       // Discord
+            r"|/webhookb2/|office\.com/webhook/",   // Teams' connectors
+            r"|[?&]sig=",                           // Teams' workflows
+            r"|/bots/hook/",                        // Kakao Work
+            r"|webhook\.worksmobile\.com/message/", // Naver Works
+            r"|/connect-api/webhook/",              // Jandi
+            r"|dooray\.com/services/",
+            r"|hook\.swit\.io/\w+/",
+            r")(?<secret>[\w/@%-]{12,})",
+        ),
+        always,
+    ),
+    // Mattermost and Rocket.Chat run under any name.
+    (r"(?-u)/hooks/(?<secret>[a-z0-9]{26}|[A-Za-z0-9]{17,24}/[A-Za-z0-9]{24,})\b", always),
     (r"(?-u)\bsk-[\w-]{20,}", is_no_name),
     // A block that a logger has cut off is masked to the end of the text.
     (r"(?s-u)-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----.*?(?:-----END [A-Z0-9 ]*-----|\z)", always),

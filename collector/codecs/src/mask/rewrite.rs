@@ -1,6 +1,7 @@
 //! Copies a request field by field, as [`forms`](super::forms) describes it, and masks each text on the way.
 
 use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm};
+use super::harmless::Place;
 use super::pairs::{holds_name, holds_value, key_of_item};
 use super::rule::MaskRule;
 use super::secrets::{report_marked, report_text};
@@ -10,6 +11,7 @@ use crate::otlp::records::points_of;
 use crate::otlp::schema::{any_value, key_value, value_list};
 use crate::protobuf::{Field, Fields, Malformed, MessageWriter};
 use crate::remote_write::{NAME_LABEL, label, read_label};
+use model::Telemetry;
 
 /// Space beyond the limit for the keys and lengths of open messages, which are written before the limit is checked.
 const SLACK_BYTES: usize = 4 * 1024;
@@ -72,6 +74,10 @@ fn rewrite(body: &[u8], job: &MaskJob<'_>, report: Option<&mut dyn FnMut(&str)>)
         ordinal: 0,
         kept: 0,
         points: None,
+        place: match job.form {
+            RequestForm::RemoteWrite | RequestForm::Otlp(Telemetry::Metrics) => Place::Label,
+            RequestForm::Otlp(Telemetry::Logs | Telemetry::Spans) => Place::Field,
+        },
     };
     rewriter.fields(body, job.form.fields())?;
     let counts = rewriter.searcher.counts;
@@ -93,6 +99,8 @@ struct Rewriter<'a, 'o, 'r> {
     kept: u32,
     /// The list of points that counts in the current metric.
     points: Option<&'a [u8]>,
+    /// Where the attributes of this request stand.
+    place: Place<'static>,
 }
 
 type Outcome = Result<(), MaskError>;
@@ -190,15 +198,30 @@ impl<'a> Rewriter<'a, '_, '_> {
             self.text(key_value::KEY, key)?;
         }
         self.under_key(key.unwrap_or_default(), |this, rule| {
-            let rule = rule.or(named.filter(|_| key.is_some_and(holds_value)));
+            let named = named.filter(|_| key.is_some_and(holds_value));
             let mut fields = Fields::new(message);
             while let Some(field) = fields.next()? {
                 if field.number == key_value::VALUE {
-                    this.nested(field, |this, value| this.value_or_marker(rule, value, depth))?;
+                    this.nested(field, |this, value| {
+                        let rule = rule.and_then(|rule| this.rule_of_attribute(rule, value)).or(named);
+                        this.value_or_marker(rule, value, depth)
+                    })?;
                 }
             }
             Ok(())
         })
+    }
+
+    /// The rule that masks this value of a key that `rule` has. Only a value that is one string or one boolean may be left.
+    fn rule_of_attribute(&self, rule: usize, value: &[u8]) -> Option<usize> {
+        let mut fields = Fields::new(value);
+        let only = fields.next().ok().flatten().filter(|_| fields.left() == 0);
+        let text = match only.map(|field| (field.number, field.bytes(), field.varint())) {
+            Some((any_value::STRING, Ok(text), _)) => text,
+            Some((any_value::BOOL, _, Ok(0 | 1))) => b"true",
+            _ => return Some(rule),
+        };
+        self.searcher.rule_of_value(rule, text, self.place)
     }
 
     fn label(&mut self, message: &'a [u8]) -> Outcome {
@@ -208,14 +231,19 @@ impl<'a> Rewriter<'a, '_, '_> {
             return self.text(label::VALUE, value);
         }
         self.text(label::NAME, name)?;
-        self.under_key(name, |this, rule| match rule.filter(|_| !value.is_empty()) {
-            Some(rule) => {
-                if let Some(report) = &mut this.report {
-                    report_text(value, report);
+        self.under_key(name, |this, rule| {
+            match rule
+                .and_then(|rule| this.searcher.rule_of_value(rule, value, Place::Label))
+                .filter(|_| !value.is_empty())
+            {
+                Some(rule) => {
+                    if let Some(report) = &mut this.report {
+                        report_text(value, report);
+                    }
+                    this.marker(rule, label::VALUE, value)
                 }
-                this.marker(rule, label::VALUE, value)
+                None => this.text(label::VALUE, value),
             }
-            None => this.text(label::VALUE, value),
         })
     }
 

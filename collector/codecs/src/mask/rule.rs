@@ -1,5 +1,6 @@
 //! A rule: the keys whose values are secret, and the patterns of secrets.
 
+use super::harmless::{Place, is_harmless};
 use super::numbers::NumberKind;
 use super::presets::Preset;
 use crate::limits::{MASK_REGEX_BYTES_MAX, MASK_REGEX_CACHE_BYTES};
@@ -18,8 +19,13 @@ const INDEXES: &str = r#"[.\[\]'"0-9]*"#;
 pub struct MaskRule {
     /// Matches the end of a dotted path of keys.
     pub(super) keys: Option<Regex>,
+    /// Those of `keys` that the operator named. Their values are masked however harmless they look.
+    own_keys: Option<Regex>,
     pub(super) patterns: Vec<Pattern>,
     pub(super) numbers: Vec<NumberKind>,
+    excepted_keys: Option<Regex>,
+    /// Each matches a whole value.
+    excepted_values: Vec<Regex>,
 }
 
 /// Why a rule cannot be compiled.
@@ -68,20 +74,43 @@ impl MaskRule {
     /// ignored. `*` stands for any characters. `-` and `_` stand for each other, and between words also for nothing.
     /// A pattern masks its group `secret`, or else its whole match.
     pub fn new(presets: &[Preset], fields: &[&str], patterns: &[&str]) -> Result<MaskRule, MaskRuleError> {
-        let fields = presets.iter().flat_map(|preset| preset.fields()).chain(fields);
-        let fields = fields.map(|field| key_regex(field)).collect::<Result<Vec<_>, _>>()?;
-        let keys = format!(
-            "(?i)(?:^|{BOUNDARY})(?:{})(?:_[0-9]+)?(?:{BOUNDARY}{INDEXES}(?:values?{INDEXES})?)?$",
-            fields.join("|")
-        );
+        let all_fields: Vec<&str> = presets.iter().flat_map(|preset| preset.fields()).chain(fields).copied().collect();
         let ready = presets.iter().flat_map(|preset| preset.patterns());
         let ready =
             ready.map(|(source, confirm)| Ok(Pattern { confirm: *confirm, is_custom: false, ..pattern(source)? }));
         Ok(MaskRule {
-            keys: if fields.is_empty() { None } else { Some(compile(&keys)?) },
+            keys: keys_regex(&all_fields)?,
+            own_keys: keys_regex(fields)?,
             patterns: ready.chain(patterns.iter().map(|source| pattern(source))).collect::<Result<_, _>>()?,
             numbers: presets.iter().filter_map(|preset| preset.numbers()).collect(),
+            excepted_keys: None,
+            excepted_values: Vec::new(),
         })
+    }
+
+    /// Makes the rule leave the values of these fields, and the secrets that one of these patterns matches as a whole.
+    pub fn except(self, fields: &[&str], patterns: &[&str]) -> Result<MaskRule, MaskRuleError> {
+        // Compiled as it is first, so that an error shows what the operator wrote.
+        let whole = |source: &&str| compile(source).and_then(|_| compile(&format!("^(?:{source})$")));
+        let excepted_values = patterns.iter().map(whole).collect::<Result<_, _>>()?;
+        Ok(MaskRule { excepted_keys: keys_regex(fields)?, excepted_values, ..self })
+    }
+
+    /// Tells whether the rule masks this value of the key that `path` ends with.
+    pub(super) fn masks_field(&self, path: &[u8], value: &[u8], place: Place<'_>) -> bool {
+        let matches = |keys: &Option<Regex>| keys.as_ref().is_some_and(|keys| keys.is_match(path));
+        matches(&self.keys)
+            && !self.excepts_key(path)
+            && !self.excepts_value(value)
+            && (matches(&self.own_keys) || !is_harmless(path, value, place))
+    }
+
+    pub(super) fn excepts_key(&self, path: &[u8]) -> bool {
+        self.excepted_keys.as_ref().is_some_and(|keys| keys.is_match(path))
+    }
+
+    pub(super) fn excepts_value(&self, value: &[u8]) -> bool {
+        self.excepted_values.iter().any(|pattern| pattern.is_match(value))
     }
 }
 
@@ -118,6 +147,13 @@ fn compile(source: &str) -> Result<Regex, MaskRuleError> {
         }
         _ => MaskRuleError::TooLarge,
     })
+}
+
+/// Matches the end of a path with one of the fields; `None` without fields.
+fn keys_regex(fields: &[&str]) -> Result<Option<Regex>, MaskRuleError> {
+    let fields = fields.iter().map(|field| key_regex(field)).collect::<Result<Vec<_>, _>>()?.join("|");
+    let keys = format!("(?i)(?:^|{BOUNDARY})(?:{fields})(?:_[0-9]+)?(?:{BOUNDARY}{INDEXES}(?:values?{INDEXES})?)?$");
+    (!fields.is_empty()).then(|| compile(&keys)).transpose()
 }
 
 fn key_regex(field: &str) -> Result<String, MaskRuleError> {

@@ -223,9 +223,88 @@ fn ordinary_text_stays() {
 }
 
 #[test]
+fn what_cannot_be_a_secret_stays() {
+    check(&[
+        "failed to refresh token: context deadline exceeded",
+        "cannot verify token: issuer does not match; bad api_key: revoked",
+        r#"error fetching credentials: oauth2: cannot fetch token: Post "https://a": EOF"#,
+        r#"failed to get secret: secrets "shop-tls" not found, failed to read password: EOF"#,
+        "POST /oauth/token: 503 Service Unavailable, GET /password: 404",
+        "Access denied for user 'a'@'b' (using password: NO), (using password: YES)",
+        r#"{"has_password":false,"use_token":"true"} hasSecret=true"#,
+        "kim : TTY=pts/0 ; PWD=/srv/shop ; USER=root",
+        "barcode=8801051234560 바코드: 8801051234567 sold 8801051234565",
+    ]);
+}
+
+#[test]
+fn in_doubt_a_value_is_masked() {
+    check(&[
+        "invalid password: «letmein» for kim",
+        "wrong password: «123» for kim, sent token: «a1b2c3» to shop, using token: «opensesame»",
+        "password: «context»",
+        r#"sent token: "«expired»" twice, sent token: «bearer opensesame» twice, password=«invalid» for kim"#,
+        "UID=kim;PWD=«/k3Jd9»;",
+        "secret=«shop-tls» 주민등록번호 «8801051234565»",
+    ]);
+    check_with(&MaskRule::new(&Preset::ALL, &["is_hiv_positive"], &[]).unwrap(), r#"{"is_hiv_positive":‹true›}"#);
+}
+
+#[test]
+fn no_resident_number_with_a_check_digit_is_taken_for_a_barcode() {
+    let rule = presets();
+    for serial in 100_000..100_500 {
+        let digits = format!("880105{serial}");
+        let sum: u32 = digits
+            .bytes()
+            .zip([2, 3, 4, 5, 6, 7, 8, 9, 2, 3, 4, 5])
+            .map(|(digit, weight)| u32::from(digit - b'0') * weight)
+            .sum();
+        check_with(&rule, &format!("«{digits}{}»", (11 - sum % 11) % 10));
+    }
+}
+
+#[test]
+fn the_address_of_every_chat_is_masked() {
+    let id = "0123456789abcdefghijklmnop";
+    let addresses = [
+        "https://hooks.slack.com/services/«T01/B02/ID»",
+        "https://chat.shop/hooks/«ID»",
+        "https://chat.shop/hooks/«0123456789abcdefg/IDID»",
+        "https://discord.com/api/webhooks/123456789012345678/«ID-ID»?wait=true",
+        "https://a.logic.azure.com/workflows/7/triggers/manual/paths/invoke?sv=1.0&sig=«ID»",
+        "https://a.webhook.office.com/webhookb2/«ID@ID/IncomingWebhook/ID»",
+        "https://chat.googleapis.com/v1/spaces/A/messages?token=«ID%3D»",
+        "https://api.telegram.org/«bot123456:IDID»/sendMessage",
+        "https://kakaowork.com/bots/hook/«ID»",
+        "https://webhook.worksmobile.com/message/«ID»",
+        "https://wh.jandi.com/connect-api/webhook/«123/ID»",
+        "https://hook.dooray.com/services/«1/2/ID»",
+        "https://hook.swit.io/chat/«1/ID»",
+        "POST /hooks/github /api/webhooks/7/deliveries",
+    ];
+    addresses.iter().for_each(|address| check(&[&address.replace("ID", id)]));
+}
+
+#[test]
+fn an_exception_leaves_a_field_or_a_value_to_other_rules() {
+    let rule = presets().except(&["*page_token", "shipment"], &["test-[a-z]+", "4242424242424242"]).unwrap();
+    check_with(
+        &rule,
+        r#"{"nextPageToken":"a1","token":"«a1»","password":"test-key","shipment":4111111111111111,"page_token":{"pwd":"«a1»"}}"#,
+    );
+    check_with(
+        &rule,
+        "page_token=a1 token=«test-key1» shipment=4111111111111111 card=«4111111111111111» 4242424242424242",
+    );
+    let strict = MaskRule::new(&[], &["password"], &[]).unwrap();
+    assert_eq!(mask_text(&[&rule, &strict], "password=test-key"), "password=[masked]");
+}
+
+#[test]
 fn json_stays_json() {
     check(&[
-        r#"{"password":‹1234›,"a":{"Token" : ‹[1,{"b":"]"}]›},"secret":‹true›,"n":1}"#,
+        r#"{"password":‹1234›,"a":{"Token" : ‹[1,{"b":"]"}]›},"secret":‹1.5›,"n":1}"#,
         r#"{"pass\u0077ord":"«a\"b\\»","card":‹4111111111111111›,"list":[‹5555555555554444›,1]}"#,
         r#"{"msg":"token=«abc»","next":"a\n«4111 1111 1111 1111»\n","url":"db:\/\/kim:«x\u00e9»@db"}"#,
         r#"{"msg":"\uc8fc\ubbfc«900101-1234567»\ud83d\ude00","«4111111111111111»":1}"#,

@@ -6,9 +6,10 @@
 //! Start at [`Searcher::mark`].
 
 use super::escapes::Escapes;
+use super::harmless::Place;
 use super::json::{Token, TokenKind, Tokens, is_json};
 use super::numbers::DIGITS_MIN;
-use super::pairs::{holds_name, holds_value, key_of_item, next_element, next_pair, next_tuple};
+use super::pairs::{holds_name, holds_value, key_of_item, key_of_value, next_element, next_pair, next_tuple};
 use super::rule::{MaskRule, Pattern};
 use super::values::{PairValue, form_part};
 use super::{MARKER, TAG_DIGITS, TAGGED_MARKER, head, tail};
@@ -77,7 +78,25 @@ impl<'a> Searcher<'a> {
         }
         self.path.extend_from_slice(tail(key, key.len().saturating_sub(MASK_PATH_BYTES_MAX)));
         let path = if key.len() > MASK_PATH_BYTES_MAX { key } else { tail(&self.path, parent) };
-        self.rules.iter().position(|rule| rule.keys.as_ref().is_some_and(|keys| keys.is_match(path)))
+        let has_key =
+            |rule: &&MaskRule| rule.keys.as_ref().is_some_and(|keys| keys.is_match(path)) && !rule.excepts_key(path);
+        self.rules.iter().position(has_key)
+    }
+
+    /// The first rule that masks this value of the key that was entered last, for which [`Searcher::enter`] returned `rule`.
+    pub(super) fn rule_of_value(&self, rule: usize, value: &[u8], place: Place<'_>) -> Option<usize> {
+        // The path has only the end of a long key.
+        if self.path.len() >= MASK_PATH_BYTES_MAX {
+            return Some(rule);
+        }
+        self.rules.iter().position(|rule| rule.masks_field(&self.path, value, place))
+    }
+
+    /// Tells whether a rule leaves a match of one of its patterns or numbers, because of its key or its text.
+    fn is_excepted(&self, rule: &MaskRule, text: &[u8], secret: &Range<usize>) -> bool {
+        rule.excepts_value(text.get(secret.clone()).unwrap_or_default())
+            || rule.excepts_key(&self.path)
+            || key_of_value(text, secret.start).is_some_and(|key| rule.excepts_key(key))
     }
 
     /// Like [`Searcher::enter`], but leaves the path as it is.
@@ -94,8 +113,10 @@ impl<'a> Searcher<'a> {
             return None;
         }
         let digits = integer.to_string();
-        let is_secret =
-            |rule: &&MaskRule| rule.numbers.iter().any(|kind| kind.find_at(digits.as_bytes(), 0, &self.path).is_some());
+        let is_secret = |rule: &&MaskRule| {
+            let mut found = rule.numbers.iter().filter_map(|kind| kind.find_at(digits.as_bytes(), 0, &self.path));
+            found.any(|range| !self.is_excepted(rule, digits.as_bytes(), &range))
+        };
         self.rules.iter().position(is_secret)
     }
 
@@ -143,7 +164,15 @@ impl<'a> Searcher<'a> {
         while let Some(pair) = next_pair(text, from) {
             from = pair.separator + 1;
             let key = text.get(pair.key.clone()).unwrap_or_default();
-            if let Some(rule) = self.rule_of_key(key).or(named.take().filter(|_| holds_value(key))) {
+            let parent = self.path.len();
+            let by_key = self.enter(key).and_then(|rule| {
+                let range = pair.value(text).range;
+                let (place, value) = (Place::Text { text, pair: &pair, start: range.start }, text.get(range.clone())?);
+                // A value that is left is read again for each pair within it.
+                if self.may_reread(value) { self.rule_of_value(rule, value, place) } else { Some(rule) }
+            });
+            self.path.truncate(parent);
+            if let Some(rule) = by_key.or(named.take().filter(|_| holds_value(key))) {
                 from = from.max(self.set_pair_value(rule, marks, pair.value(text), level));
             } else if holds_name(key) {
                 let name = pair.value_as_key(text);
@@ -202,6 +231,9 @@ impl<'a> Searcher<'a> {
                 let mut from = 0;
                 while let Some(range) = kind.find_at(text, from, &self.path) {
                     from = range.end;
+                    if self.is_excepted(rule, text, &range) {
+                        continue;
+                    }
                     // JSON may follow other text.
                     let is_json = head(text, range.start).trim_ascii_end().ends_with(b"\":");
                     self.set(number, marks, range, if is_json { QUOTED + level } else { SECRET });
@@ -215,7 +247,8 @@ impl<'a> Searcher<'a> {
         for _ in 0..MASK_MATCHES_MAX {
             let Some(found) = pattern.find_at(text, from) else { return };
             from = found.whole.end.max(from + 1);
-            if (pattern.confirm)(text.get(found.secret.clone()).unwrap_or_default()) {
+            let is_excepted = || self.rules.get(rule).is_some_and(|rule| self.is_excepted(rule, text, &found.secret));
+            if (pattern.confirm)(text.get(found.secret.clone()).unwrap_or_default()) && !is_excepted() {
                 self.set(rule, marks, found.secret, SECRET);
             }
             if !self.may_reread(tail(text, from)) {
@@ -251,7 +284,14 @@ impl<'a> Searcher<'a> {
                     self.path.truncate(parents.last().map_or(outside, |parent| parent.path_bytes));
                     self.search_string(content, own_marks, level);
                     let named = parents.last().and_then(|parent| parent.named).filter(|_| holds_value(key));
-                    let rule = self.enter(Escapes::Json.decode(content).as_deref().unwrap_or(content)).or(named);
+                    let by_key = self.enter(Escapes::Json.decode(content).as_deref().unwrap_or(content));
+                    let rule = by_key.and_then(|rule| {
+                        match tokens.clone().next().filter(|next| next.kind != TokenKind::Open) {
+                            Some(scalar) => self.rule_of_value(rule, text.get(scalar.range)?, Place::Field),
+                            None => Some(rule),
+                        }
+                    });
+                    let rule = rule.or(named);
                     if let Some((rule, value)) = rule.and_then(|rule| Some((rule, tokens.value()?))) {
                         self.set_value(rule, marks, value, level);
                     }

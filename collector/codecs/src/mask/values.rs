@@ -9,7 +9,7 @@ use memchr::memmem;
 use std::ops::Range;
 
 /// Words that precede the credentials in a header.
-const SCHEMES: [&str; 7] = ["bearer", "basic", "token", "negotiate", "ntlm", "apikey", "digest"];
+pub(super) const SCHEMES: [&str; 7] = ["bearer", "basic", "token", "negotiate", "ntlm", "apikey", "digest"];
 
 /// The value of a pair, without its quotes.
 pub(super) struct PairValue {
@@ -159,7 +159,7 @@ fn is_line_end(byte: u8) -> bool {
 }
 
 /// True when `key=value` begins here. The padding of base64 is no separator.
-fn begins_pair(text: &[u8], start: usize) -> bool {
+pub(super) fn begins_pair(text: &[u8], start: usize) -> bool {
     let end = run_end(text, start, |byte| is_key_byte(byte) || b"[]%".contains(&byte));
     end > start && matches!(tail(text, end), [b'=', next, ..] if *next != b'=' && !next.is_ascii_whitespace())
 }

@@ -63,6 +63,8 @@ pub struct Validation {
     pub head_bytes: u64,
     /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
+    /// Some accepted record needs [`separate`](crate::log_line::joined::separate).
+    pub has_joined_lines: bool,
     /// What is odd, but no reason to reject.
     pub notes: ValidationNotes,
     /// What is accepted of a remote write request besides floats.

@@ -255,7 +255,7 @@ const WIRE_BYTES: u32 = 2;
 
 /// A value without anything nested in it, borrowed from its request.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Scalar<'a> {
+pub(crate) enum Scalar<'a> {
     Empty,
     Str(&'a [u8]),
     Bool(bool),
@@ -265,7 +265,7 @@ pub(super) enum Scalar<'a> {
 
 /// The value in `message` when it is a scalar; `None` for bytes, arrays and key-value lists.
 #[inline]
-pub(super) fn find_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
+pub(crate) fn find_scalar(message: &[u8]) -> Result<Option<Scalar<'_>>, Malformed> {
     if let Some(text) = common_string(message) {
         return Ok(Some(Scalar::Str(text)));
     }

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 
 /// A number as it can be kept.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Number {
+pub(crate) enum Number {
     Int(i64),
     /// Too large for 64 bits, or not whole.
     Double(f64),
@@ -19,12 +19,12 @@ pub(super) enum Number {
 
 /// A position in the text that a reader can return to, as long as it has not left that container.
 #[derive(Clone, Copy)]
-pub(super) struct ReaderPosition {
+pub(crate) struct ReaderPosition {
     at: usize,
     replaced_texts: u32,
 }
 
-pub(super) struct JsonReader<'a> {
+pub(crate) struct JsonReader<'a> {
     text: &'a [u8],
     at: usize,
     depth: u32,
@@ -35,43 +35,43 @@ pub(super) struct JsonReader<'a> {
 }
 
 impl<'a> JsonReader<'a> {
-    pub(super) fn new(text: &'a [u8]) -> JsonReader<'a> {
+    pub(crate) fn new(text: &'a [u8]) -> JsonReader<'a> {
         JsonReader { text, at: 0, depth: 0, is_first: false, replaced_texts: 0 }
     }
 
     /// Strings in which half a surrogate pair became U+FFFD.
-    pub(super) fn replaced_texts(&self) -> u32 {
+    pub(crate) fn replaced_texts(&self) -> u32 {
         self.replaced_texts
     }
 
     /// Where the next value begins.
-    pub(super) fn place(&self) -> ReaderPosition {
+    pub(crate) fn place(&self) -> ReaderPosition {
         ReaderPosition { at: self.at, replaced_texts: self.replaced_texts }
     }
 
     /// Returns to a position, after a scalar of an unexpected type.
-    pub(super) fn go_back(&mut self, place: ReaderPosition) {
+    pub(crate) fn go_back(&mut self, place: ReaderPosition) {
         (self.at, self.replaced_texts) = (place.at, place.replaced_texts);
     }
 
     /// The first character of the next value.
-    pub(super) fn first_character(&mut self) -> Option<u8> {
+    pub(crate) fn first_character(&mut self) -> Option<u8> {
         self.pass_space();
         self.peek()
     }
 
     /// Begins an object; `false` for `null`.
-    pub(super) fn begin_object(&mut self) -> Result<bool, CodecError> {
+    pub(crate) fn begin_object(&mut self) -> Result<bool, CodecError> {
         self.begin(b'{', "expected an object")
     }
 
     /// Begins an array; `false` for `null`.
-    pub(super) fn begin_array(&mut self) -> Result<bool, CodecError> {
+    pub(crate) fn begin_array(&mut self) -> Result<bool, CodecError> {
         self.begin(b'[', "expected an array")
     }
 
     /// The next key of the innermost object; `None` after its end.
-    pub(super) fn next_key(&mut self) -> Result<Option<Cow<'a, [u8]>>, CodecError> {
+    pub(crate) fn next_key(&mut self) -> Result<Option<Cow<'a, [u8]>>, CodecError> {
         if self.is_at_end(b'}', "expected a comma or the end of the object")? {
             return Ok(None);
         }
@@ -89,12 +89,12 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Tells whether the innermost array has another item; its value comes next.
-    pub(super) fn next_item(&mut self) -> Result<bool, CodecError> {
+    pub(crate) fn next_item(&mut self) -> Result<bool, CodecError> {
         Ok(!self.is_at_end(b']', "expected a comma or the end of the array")?)
     }
 
     /// Takes `null` when it comes next.
-    pub(super) fn take_null(&mut self) -> Result<bool, CodecError> {
+    pub(crate) fn take_null(&mut self) -> Result<bool, CodecError> {
         self.pass_space();
         if self.peek() != Some(b'n') {
             return Ok(false);
@@ -104,7 +104,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A string, as bytes that are UTF-8 when the text is.
-    pub(super) fn string(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
+    pub(crate) fn string(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
         if self.take_null()? {
             return Ok(Cow::Borrowed(&[]));
         }
@@ -114,15 +114,35 @@ impl<'a> JsonReader<'a> {
         self.quoted()
     }
 
+    /// The text of a string, and the JSON of any other value. Escapes are resolved in `buffer`.
+    pub(crate) fn text<'b>(&mut self, buffer: &'b mut Vec<u8>) -> Result<&'b [u8], CodecError>
+    where
+        'a: 'b,
+    {
+        if self.first_character() != Some(b'"') {
+            return self.raw_value();
+        }
+        buffer.clear();
+        Ok(self.quoted_in(buffer)?.unwrap_or(buffer))
+    }
+
+    /// A value of any kind, as it is written.
+    pub(crate) fn raw_value(&mut self) -> Result<&'a [u8], CodecError> {
+        self.pass_space();
+        let start = self.at;
+        self.skip_value()?;
+        Ok(self.text.get(start..self.at).unwrap_or_default())
+    }
+
     /// Bytes in base64.
-    pub(super) fn base64(&mut self) -> Result<Vec<u8>, CodecError> {
+    pub(crate) fn base64(&mut self) -> Result<Vec<u8>, CodecError> {
         let start = self.at;
         let text = self.string()?;
         base64::decode(&text).ok_or_else(|| self.error_at(start, "expected base64"))
     }
 
     /// `true` or `false`, in quotes too.
-    pub(super) fn bool(&mut self) -> Result<bool, CodecError> {
+    pub(crate) fn bool(&mut self) -> Result<bool, CodecError> {
         if self.take_null()? {
             return Ok(false);
         }
@@ -139,7 +159,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A number, or one in quotes.
-    pub(super) fn number(&mut self) -> Result<Number, CodecError> {
+    pub(crate) fn number(&mut self) -> Result<Number, CodecError> {
         let start = self.at;
         let token = self.number_or_string()?;
         let whole = number::integer(&token).and_then(|number| i64::try_from(number).ok()).map(Number::Int);
@@ -148,7 +168,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A number, `true` or `false`, as it is written.
-    pub(super) fn unquoted(&mut self) -> Result<&'a [u8], CodecError> {
+    pub(crate) fn unquoted(&mut self) -> Result<&'a [u8], CodecError> {
         match self.first_character() {
             Some(b't') => self.literal(b"true").map(|()| &b"true"[..]),
             Some(b'f') => self.literal(b"false").map(|()| &b"false"[..]),
@@ -160,23 +180,23 @@ impl<'a> JsonReader<'a> {
         }
     }
 
-    pub(super) fn u64(&mut self) -> Result<u64, CodecError> {
+    pub(crate) fn u64(&mut self) -> Result<u64, CodecError> {
         let (start, number) = self.integer()?;
         u64::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 64-bit integer"))
     }
 
-    pub(super) fn u32(&mut self) -> Result<u32, CodecError> {
+    pub(crate) fn u32(&mut self) -> Result<u32, CodecError> {
         let (start, number) = self.integer()?;
         u32::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 32-bit integer"))
     }
 
-    pub(super) fn i32(&mut self) -> Result<i32, CodecError> {
+    pub(crate) fn i32(&mut self) -> Result<i32, CodecError> {
         let (start, number) = self.integer()?;
         i32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit in 32 bits"))
     }
 
     /// A double; NaN and the infinities are written as strings.
-    pub(super) fn double(&mut self) -> Result<f64, CodecError> {
+    pub(crate) fn double(&mut self) -> Result<f64, CodecError> {
         if self.take_null()? {
             return Ok(0.0);
         }
@@ -192,7 +212,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Skips a value of any kind, without recursion: an unknown field may be nested deeply.
-    pub(super) fn skip_value(&mut self) -> Result<(), CodecError> {
+    pub(crate) fn skip_value(&mut self) -> Result<(), CodecError> {
         // The brackets that are still to come, innermost last.
         let mut open: Vec<u8> = Vec::new();
         loop {
@@ -276,13 +296,13 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Checks that nothing but white space is left.
-    pub(super) fn end(&mut self) -> Result<(), CodecError> {
+    pub(crate) fn end(&mut self) -> Result<(), CodecError> {
         self.pass_space();
         if self.peek().is_none() { Ok(()) } else { Err(self.error("unexpected text after the end of the object")) }
     }
 
     /// An error at the position that was read last.
-    pub(super) fn error(&self, problem: &'static str) -> CodecError {
+    pub(crate) fn error(&self, problem: &'static str) -> CodecError {
         self.error_at(self.at, problem)
     }
 
@@ -364,16 +384,22 @@ impl<'a> JsonReader<'a> {
 
     /// The string whose opening quote comes next.
     fn quoted(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
+        let mut string = Vec::new();
+        Ok(self.quoted_in(&mut string)?.map_or(Cow::Owned(string), Cow::Borrowed))
+    }
+
+    /// Like [`JsonReader::quoted`], but a string with escapes is appended to `string` instead of being returned.
+    fn quoted_in(&mut self, string: &mut Vec<u8>) -> Result<Option<&'a [u8]>, CodecError> {
         self.at += 1;
         let start = self.at;
         let stop = self.pass_plain()?;
         let plain = self.text.get(start..self.at).unwrap_or_default();
         self.at += 1;
         if stop == b'"' {
-            return Ok(Cow::Borrowed(plain));
+            return Ok(Some(plain));
         }
-        let mut string = plain.to_vec();
-        let mut is_replaced = self.escape(&mut string)?;
+        string.extend_from_slice(plain);
+        let mut is_replaced = self.escape(string)?;
         loop {
             let start = self.at;
             let stop = self.pass_plain()?;
@@ -382,16 +408,17 @@ impl<'a> JsonReader<'a> {
             if stop == b'"' {
                 break;
             }
-            is_replaced |= self.escape(&mut string)?;
+            is_replaced |= self.escape(string)?;
         }
         self.replaced_texts = self.replaced_texts.saturating_add(u32::from(is_replaced));
-        Ok(Cow::Owned(string))
+        Ok(None)
     }
 
     /// Skips unescaped characters up to a quote or backslash, which is returned.
+    #[inline]
     fn pass_plain(&mut self) -> Result<u8, CodecError> {
         let rest = self.text.get(self.at..).unwrap_or_default();
-        let plain = rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | 0..=0x1f)).unwrap_or(rest.len());
+        let plain = model::json::plain_length(rest).unwrap_or(rest.len());
         self.at += plain;
         match rest.get(plain) {
             Some(stop @ (b'"' | b'\\')) => Ok(*stop),

@@ -55,6 +55,11 @@ impl MetricType {
         known.map_or(MetricType::Unknown, |(kind, _)| *kind)
     }
 
+    /// The type in a `# TYPE` line.
+    pub fn from_name(name: &[u8]) -> MetricType {
+        TYPES.iter().find(|(_, known)| known.as_bytes() == name).map_or(MetricType::Unknown, |(kind, _)| *kind)
+    }
+
     /// As Prometheus' API writes it.
     pub fn name(self) -> &'static str {
         TYPES.get(self as usize).map_or("unknown", |(_, name)| name)

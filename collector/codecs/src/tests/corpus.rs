@@ -54,6 +54,36 @@ fn log_line() {
 }
 
 #[test]
+fn loki() {
+    replay("loki", Effort::default(), fuzz::loki);
+}
+
+#[test]
+fn elasticsearch() {
+    replay("elasticsearch", Effort::default(), fuzz::elasticsearch);
+}
+
+#[test]
+fn zipkin() {
+    replay("zipkin", Effort::default(), fuzz::zipkin);
+}
+
+#[test]
+fn syslog() {
+    replay("syslog", Effort::default(), fuzz::syslog);
+}
+
+#[test]
+fn log_file() {
+    replay("log_file", Effort::default(), fuzz::log_file);
+}
+
+#[test]
+fn exposition() {
+    replay("exposition", Effort::default(), fuzz::exposition);
+}
+
+#[test]
 fn inflate() {
     replay("inflate", Effort::default(), fuzz::inflate);
 }

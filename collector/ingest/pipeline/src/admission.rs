@@ -1,10 +1,10 @@
-//! Turns a request into a durable entry: validation it, reserve memory, check the quota, mask, append, answer.
+//! Turns a request into a durable entry: validate it, reserve memory, check the quota, mask, append, answer.
 
 mod message;
 
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::error::IngestError;
-use crate::ledger::{Ledger, RequestSums, RuleCounts};
+use crate::ledger::{Ledger, Protocol, RequestSums, RuleCounts};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, IngestSettings, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
     RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
@@ -22,8 +22,8 @@ use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use codecs::log_line::{self, Bounds};
-use codecs::otlp::records::RecordLimits;
+use codecs::log_line::{self, Bounds, joined};
+use codecs::otlp::records::{RecordLimits, Validation};
 use codecs::remote_write::{WrittenCounts, v2};
 use live_series::LiveSeries;
 use message::{json_remarks, message_for_sender};
@@ -68,6 +68,23 @@ pub struct IngestRequest {
     pub plain: Bytes,
     /// Memory reserved for `raw` and `plain`.
     pub reservation: Reservation,
+}
+
+/// How a request is counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Submission {
+    /// The way by which it came.
+    pub protocol: Protocol,
+    /// False when the receiver will submit it again after a retryable error, which then is no refusal.
+    pub is_last_attempt: bool,
+}
+
+impl Submission {
+    /// The only attempt with a request that came in this format.
+    pub fn of(format: Format) -> Submission {
+        let protocol = if format.is_remote_write() { Protocol::RemoteWrite } else { Protocol::Otlp };
+        Submission { protocol, is_last_attempt: true }
+    }
 }
 
 /// The response for the sender.
@@ -234,16 +251,28 @@ impl Ingest {
     /// Admits a request. `done` is called exactly once: immediately with an error or the response to a retry, or from the
     /// log's writer thread when the request is durable or the write has failed. It must be quick.
     pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
+        self.admit_as(Submission::of(request.format), request, Box::new(done));
+    }
+
+    /// Like [`Ingest::admit`], for a request that was translated from another protocol.
+    pub fn admit_as(
+        &self,
+        submission: Submission,
+        request: IngestRequest,
+        done: Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>,
+    ) {
         let tenant = request.tenant;
         let bytes = request.plain.len() as u64;
         let received_at = self.log.clock.now();
         let key = RequestKey::of(tenant, self.signal, &request.plain);
-        let status = self.log.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
+        let status = self.log.retries.look_up(key, received_at, Waiter { done, bytes });
         let Some((done, _)) = self.first(tenant, bytes, status) else { return };
         let mut prepared = match self.prepare(request, received_at) {
             Ok(prepared) => prepared,
+            Err(error) if !submission.is_last_attempt && error.class().is_retryable() => return done(Err(error)),
             Err(error) => return done(Err(refused(&self.ledger, (tenant, self.signal), bytes, error))),
         };
+        prepared.sums.protocol = Some(submission.protocol);
         if prepared.is_empty {
             // Nothing is left to store, so nothing has to be durable.
             self.ledger.acknowledge(tenant, self.signal, prepared.receipt.received, &prepared.sums);
@@ -328,6 +357,11 @@ impl Ingest {
         &self.budget
     }
 
+    /// The current time.
+    pub fn now(&self) -> Timestamp {
+        self.log.clock.now()
+    }
+
     /// The loss ledger.
     pub fn ledger(&self) -> &Arc<Ledger> {
         &self.ledger
@@ -351,10 +385,10 @@ impl Ingest {
             return Err(IngestError::Unpublished);
         }
         self.log.check_share(self.signal)?;
-        let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
+        let IngestRequest { tenant, mut format, mut coding, mut raw, plain, mut reservation } = request;
         let mut plain_bytes = plain.len() as u64;
         let limits = self.limits(tenant, received_at);
-        let (message, validation, json_remarks) = match format {
+        let (mut message, mut validation, json_remarks) = match format {
             Format::Protobuf => {
                 let validation = codecs::otlp::records::validate(&plain, &limits, received_at)?;
                 (plain, validation, Vec::new())
@@ -387,6 +421,21 @@ impl Ingest {
                 (Bytes::from(message), validation, json_remarks(notes.replaced_texts, warnings))
             }
         };
+        let is_separated = validation.has_joined_lines;
+        if is_separated {
+            let held = reservation.bytes();
+            self.grow(&mut reservation, held + joined::separated_bytes_max(message.len()) as u64)?;
+            let separated = Bytes::from(joined::separate(&message)?);
+            reservation.shrink_to(held + separated.len() as u64);
+            // At the limits of a request, the lines stay joined.
+            if let Ok(again) = codecs::otlp::records::validate(&separated, &limits, received_at)
+                && separated.len() as u64 <= self.request_bytes_max()
+            {
+                validation = Validation { notes: validation.notes, ..again };
+                (format, coding, raw, message) =
+                    (Format::Protobuf, Coding::Identity, vec![separated.clone()], separated);
+            }
+        }
         let rules = self.rules_of(tenant);
         if rules.is_none() {
             let held = reservation.bytes();
@@ -407,7 +456,10 @@ impl Ingest {
                 (masked, Some(left_out), counts)
             }
         };
-        let masked_key = left_out.is_some().then(|| RequestKey::of_masked(tenant, self.signal, &message));
+        let masked_key = match left_out {
+            Some(_) => Some(RequestKey::of_masked(tenant, self.signal, &message)),
+            None => is_separated.then(|| RequestKey::of(tenant, self.signal, &message)),
+        };
         let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let mut entry = IngestEntry {
             tenant,
@@ -571,7 +623,7 @@ impl Ingest {
 struct PreparedRequest {
     is_empty: bool,
     sums: RequestSums,
-    /// Identifies the request after a restart, if it was masked.
+    /// Identifies the request after a restart, if it was masked or otherwise rewritten.
     masked_key: Option<RequestKey>,
     entry: IngestEntry,
     /// The body of the entry.

@@ -11,6 +11,37 @@ use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// The way by which records came.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[allow(missing_docs)]
+pub enum Protocol {
+    Otlp,
+    RemoteWrite,
+    Loki,
+    Elasticsearch,
+    Zipkin,
+    Syslog,
+    Scrape,
+    /// `outrigger send`.
+    File,
+}
+
+impl Protocol {
+    /// As in metric labels and the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Protocol::Otlp => "otlp",
+            Protocol::RemoteWrite => "remote_write",
+            Protocol::Loki => "loki",
+            Protocol::Elasticsearch => "elasticsearch",
+            Protocol::Zipkin => "zipkin",
+            Protocol::Syslog => "syslog",
+            Protocol::Scrape => "scrape",
+            Protocol::File => "file",
+        }
+    }
+}
+
 /// Why a record that was acknowledged is not in the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum DropReason {
@@ -20,6 +51,8 @@ pub enum DropReason {
     Rule,
     /// It is a point of a new series beyond `collector.metrics.series`, or beyond the memory for series.
     SeriesLimit,
+    /// It could not be admitted, and its protocol has no way to refuse it.
+    Overload,
 }
 
 impl DropReason {
@@ -29,6 +62,7 @@ impl DropReason {
             DropReason::Undecodable => "undecodable",
             DropReason::Rule => "rule",
             DropReason::SeriesLimit => "series_limit",
+            DropReason::Overload => "overload",
         }
     }
 }
@@ -112,6 +146,8 @@ pub struct AccountView {
     pub doubtful: u64,
     /// What each rule did since the process started; outside the equation.
     pub by_rule: RuleCounts,
+    /// The records that were received since the process started, by the way they came.
+    pub by_protocol: BTreeMap<Protocol, u64>,
 }
 
 /// What the operator's rules did, by their names.
@@ -138,6 +174,9 @@ impl AccountView {
         }
         add_all(&mut self.by_rule.masked, &sums.by_rule.masked);
         add_all(&mut self.by_rule.dropped, &sums.by_rule.dropped);
+        if let Some(protocol) = sums.protocol {
+            *self.by_protocol.entry(protocol).or_default() += u64::from(received);
+        }
         self.received += u64::from(received);
         self.in_flight += u64::from(received).saturating_sub(sums.rejected.values().sum::<u64>() + sums.dropped);
     }
@@ -156,6 +195,8 @@ pub(crate) struct RequestSums {
     pub(crate) dropped: u64,
     /// Empty for a replayed request.
     pub(crate) by_rule: RuleCounts,
+    /// `None` for a replayed request.
+    pub(crate) protocol: Option<Protocol>,
 }
 
 impl FromIterator<&'static str> for RequestSums {
@@ -242,6 +283,15 @@ impl Ledger {
         let account = accounts.entry((tenant, signal)).or_default();
         *account.dropped.entry(reason.name()).or_default() += records;
         account.in_flight = account.in_flight.saturating_sub(records);
+    }
+
+    /// Counts records that were not admitted, and that their sender will not send again.
+    pub fn drop_unadmitted(&self, (tenant, signal): (TenantId, Telemetry), protocol: Protocol, records: u64) {
+        let mut accounts = self.lock();
+        let account = accounts.entry((tenant, signal)).or_default();
+        account.received += records;
+        *account.by_protocol.entry(protocol).or_default() += records;
+        *account.dropped.entry(DropReason::Overload.name()).or_default() += records;
     }
 
     /// Counts a request that was refused as a whole.

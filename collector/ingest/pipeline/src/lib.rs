@@ -46,7 +46,7 @@ mod tenant_directory;
 mod writer;
 mod written_series;
 
-pub use admission::{Format, Ingest, IngestRequest, Receipt};
+pub use admission::{Format, Ingest, IngestRequest, Receipt, Submission};
 pub use backup::{
     BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, PUBLISHED_FILE,
     RecordBackupSource, WAL_DIR, seal_metrics,
@@ -54,7 +54,7 @@ pub use backup::{
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
 pub use entry::{EntryError, IngestEntry, LeftOut, SeriesNote, entry_kind};
 pub use error::IngestError;
-pub use ledger::{AccountView, DropReason, Ledger, RefuseReason, Refused, RuleCounts};
+pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefuseReason, Refused, RuleCounts};
 pub use limits::IngestSettings;
 pub use log_consumer::LogConsumer;
 pub use log_reader::{LogReader, ReadRequests, SentRequest};

@@ -23,7 +23,7 @@ const TEXT_CHARS_MAX: usize = 200;
 /// The details of a refused request. Requests with identical details share one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedRequest {
-    /// `grpc` or `http`.
+    /// `grpc`, `http` or `syslog`.
     pub protocol: &'static str,
     /// Its path, without the query string.
     pub path: String,

@@ -4,7 +4,7 @@
 //! and `/readyz` say whether the log accepts writes.
 
 use crate::otlp_grpc;
-use crate::otlp_receiver::ReplyBody;
+use crate::receiver::ReplyBody;
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body::Body;

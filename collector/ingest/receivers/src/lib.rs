@@ -8,23 +8,30 @@
 //! - a success is sent only after `pipeline` has reported the request durable;
 //! - every refusal carries the status and the retry hint its protocol defines, from one table per protocol.
 //!
-//! Start at [`OtlpReceiver::handle`].
+//! OTLP and remote write are stored as they come. Loki, Elasticsearch, Zipkin and syslog are `translated` into OTLP first.
+//!
+//! Start at [`Receiver::handle`], or at [`SyslogListener`].
 
 mod body;
+mod elasticsearch;
 mod health;
 mod limits;
+mod loki_push;
 mod marks;
 mod new_tenants;
 mod otlp_grpc;
 mod otlp_http;
-mod otlp_receiver;
+mod receiver;
 mod refused_requests;
 mod remote_write;
 mod retry_hint;
+mod syslog;
+mod translated;
+mod zipkin;
 
-pub use marks::PATH as MARKS_PATH;
-pub use otlp_receiver::{OtlpReceiver, ReplyBody, refuse};
-pub use remote_write::PATH as REMOTE_WRITE_PATH;
+pub use receiver::{Receiver, ReplyBody, is_sending_path, refuse};
+pub use syslog::{SyslogListener, SyslogSettings, SyslogTransport};
+pub use translated::SubmitError;
 
 #[cfg(test)]
 mod tests;

@@ -37,3 +37,31 @@ pub(crate) const NEW_TENANT_WAIT: Duration = Duration::from_secs(2);
 /// New tenants that one credential may create per hour; more are refused with a retry hint, as for a quota. A gateway
 /// may introduce all its tenants on one day, and at this rate the tenant ids still last for most of a day.
 pub(crate) const NEW_TENANTS_PER_HOUR_MAX: u32 = 4_096;
+/// How long a request of Loki, Elasticsearch or Zipkin waits out an overload or a quota before it is refused. Half of their
+/// clients never retry, and the most impatient one gives up after five seconds.
+pub(crate) const SENDER_WAIT: Duration = Duration::from_secs(4);
+/// The first pause between attempts to admit a waiting request. It doubles up to [`ATTEMPT_PAUSE_MAX`].
+pub(crate) const ATTEMPT_PAUSE_MIN: Duration = Duration::from_millis(50);
+/// See [`ATTEMPT_PAUSE_MIN`].
+pub(crate) const ATTEMPT_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The memory for a translation, in quarters of the body's length. The second is tried if the first is too little, as for
+/// many short lines; beyond it the request is refused as too large.
+pub(crate) const TRANSLATION_QUARTERS: [usize; 2] = [5, 32];
+/// What a translation may take in addition.
+pub(crate) const TRANSLATION_SPARE_BYTES: usize = 16 * 1024;
+/// Syslog messages are admitted together once they have this size, or the first of them this age.
+pub(crate) const SYSLOG_BATCH_BYTES: usize = 256 * 1024;
+/// See [`SYSLOG_BATCH_BYTES`]. A sender that pauses for this long has also ended its message.
+pub(crate) const SYSLOG_LINGER: Duration = Duration::from_millis(100);
+/// What a syslog connection reads at once.
+pub(crate) const SYSLOG_READ_BYTES: usize = 16 * 1024;
+/// The longest UDP datagram.
+pub(crate) const DATAGRAM_BYTES_MAX: usize = 65_536;
+/// The receive buffer that a UDP listener asks the system for. Linux grants at most `net.core.rmem_max`.
+pub(crate) const UDP_BUFFER_BYTES: usize = 8 * 1024 * 1024;
+/// Most batches of datagrams that wait for admission; further ones are dropped and counted.
+pub(crate) const UDP_BATCHES_MAX: usize = 64;
+/// Most time for a TLS handshake of syslog; then the connection is closed.
+pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// At a stop, how long a syslog connection goes on reading what its sender has already written.
+pub(crate) const SYSLOG_DRAIN: Duration = Duration::from_secs(1);

@@ -3,7 +3,7 @@
 
 use crate::body::{self, ReservedBody};
 use crate::limits::MARK_BYTES_MAX;
-use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::{ErrorClass, Timestamp};
 use bytes::Bytes;
@@ -19,7 +19,7 @@ use service::Caller;
 use std::fmt::Display;
 
 /// The path for creating marks.
-pub const PATH: &str = "/api/v1/marks";
+pub(crate) const PATH: &str = "/api/v1/marks";
 /// The name of the event in its record.
 const EVENT: &str = "mark";
 const EXAMPLE: &str = "send {\"text\": \"checkout 1.8.2\"}; \"service\" and \"time\" are optional";

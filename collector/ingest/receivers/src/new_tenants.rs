@@ -5,7 +5,7 @@
 //! reused, and a credential that may act for any tenant could use them all up, so each credential has an hourly limit.
 
 use crate::limits::{NEW_TENANT_WAIT, NEW_TENANTS_PER_HOUR_MAX};
-use crate::otlp_receiver::ReceiveError;
+use crate::receiver::ReceiveError;
 use basics::{TenantId, error_chain};
 use parking_lot::Mutex;
 use pipeline::TenantDirectory;

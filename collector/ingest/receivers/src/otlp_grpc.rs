@@ -4,7 +4,7 @@
 //! table of retryable codes, and carry a retry hint exactly when a retry can help.
 
 use crate::body::{self, CountedBody};
-use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;

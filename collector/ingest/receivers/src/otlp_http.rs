@@ -4,22 +4,26 @@
 //! the request names none (OTLP specification, "OTLP/HTTP Response").
 
 use crate::body::{self, BodyError, CountedBody};
-use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
-use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use http::header::{
+    ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER, USER_AGENT, WWW_AUTHENTICATE,
+};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Full};
-use pipeline::{Format, Receipt, RefuseReason, Telemetry};
+use pipeline::{Format, Protocol, Receipt, RefuseReason, Submission, Telemetry};
 use service::{Caller, CollectError};
 use std::fmt::Display;
 
 const PROTOBUF: &str = "application/x-protobuf";
 const JSON: &str = "application/json";
+/// How the user agent of `outrigger send` begins.
+const SEND_AGENT: &[u8] = b"outrigger-send/";
 
 /// A signal that an OTLP path names.
 enum Target {
@@ -76,6 +80,9 @@ where
     let reply_format = format.unwrap_or(Format::Json);
     let signal = match target_of(request.uri().path()) {
         None => {
+            if let Some(reply) = crate::zipkin::refuse_version_1(request.uri().path()) {
+                return reply;
+            }
             let mut message = format!(
                 "unknown path {}; send logs to /v1/logs, traces to /v1/traces and metrics to /v1/metrics",
                 request.uri().path()
@@ -113,6 +120,9 @@ where
         return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, reply_format, message, None);
     };
     let claimed_bytes = content_length(request.headers());
+    let is_file = request.headers().get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(SEND_AGENT));
+    let submission =
+        Submission { protocol: if is_file { Protocol::File } else { Protocol::Otlp }, is_last_attempt: true };
     let mut unread = CountedBody::new(request.into_body());
     let body = match body::read(&mut unread, claimed_bytes, coding, &shared.allowance(tenant)).await {
         Ok(body) => body,
@@ -121,7 +131,7 @@ where
             return refused(shared, format, &ReceiveError::Body(error));
         }
     };
-    match shared.admit(signal, (&caller, tenant), format, coding, body).await {
+    match shared.admit_as(submission, signal, (&caller, tenant), (format, coding), body).await {
         Ok(receipt) => success(signal, format, &receipt),
         Err(refusal) => refused(shared, format, &refusal),
     }
@@ -150,7 +160,7 @@ fn format_of(headers: &HeaderMap) -> Option<Format> {
 }
 
 /// The content coding of the body; `None` if it is unknown or there are several.
-fn coding_of(headers: &HeaderMap) -> Option<Coding> {
+pub(crate) fn coding_of(headers: &HeaderMap) -> Option<Coding> {
     let mut values = headers.get_all(CONTENT_ENCODING).iter();
     let coding = match values.next() {
         None => Coding::Identity,
@@ -159,7 +169,7 @@ fn coding_of(headers: &HeaderMap) -> Option<Coding> {
     values.next().is_none().then_some(coding)
 }
 
-fn content_length(headers: &HeaderMap) -> Option<u64> {
+pub(crate) fn content_length(headers: &HeaderMap) -> Option<u64> {
     headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 

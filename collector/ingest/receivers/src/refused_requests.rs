@@ -1,10 +1,10 @@
 //! Records the sender and the reason of each refused request, for operators who wonder why nothing arrives.
 //!
-//! A protocol handler puts its reason into the extensions of its response, where [`OtlpReceiver::handle`] finds it. The
+//! A protocol handler puts its reason into the extensions of its response, where [`Receiver::handle`] finds it. The
 //! handlers therefore need not know the sender.
 
 use crate::body::BodyError;
-use crate::otlp_receiver::{OtlpReceiver, ReceiveError, ReplyBody};
+use crate::receiver::{ReceiveError, Receiver, ReplyBody};
 use basics::{ErrorClass, TenantName};
 use http::header::{HeaderValue, USER_AGENT};
 use http::request::Parts;
@@ -51,6 +51,7 @@ impl ReceiveError {
         match self {
             ReceiveError::Body(error) => reason_of(error).name(),
             ReceiveError::Ingest(error) => error.refuse_reason().name(),
+            ReceiveError::Coding => RefuseReason::Unsupported.name(),
             ReceiveError::NotAllowed => RefuseReason::Forbidden.name(),
             ReceiveError::Tenant(_) | ReceiveError::NewTenantsWait | ReceiveError::TooManyNewTenants { .. } => {
                 "new_tenant"
@@ -97,23 +98,23 @@ impl Sender {
     }
 }
 
-impl OtlpReceiver {
-    /// Builds the OTLP response to a request that the server itself refused, and records the request.
+impl Receiver {
+    /// Builds the response to a request that the server itself refused, and records the request.
     pub fn refuse(&self, refusal: &service::Refusal, request: &Parts) -> Response<service::ResponseBody> {
-        let is_grpc = crate::otlp_receiver::is_grpc(&request.headers);
+        let is_grpc = crate::receiver::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, refusal.name(), refusal.to_string());
-        crate::otlp_receiver::refuse(refusal, request)
+        crate::receiver::refuse(refusal, request)
     }
 
     /// Records an OTLP request that was sent to the wrong port; `message` is what its sender was told.
     pub fn note_wrong_port(&self, request: &Parts, message: &str) {
-        let is_grpc = crate::otlp_receiver::is_grpc(&request.headers);
+        let is_grpc = crate::receiver::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, "wrong_port", message.to_owned());
     }
 
-    /// Notes the request when its response is a refusal.
+    /// Notes the request when its response is a refusal, or hides one.
     pub(crate) fn note_refused(&self, sender: Sender, reply: &mut Response<ReplyBody>) {
         let reason = reply.extensions_mut().remove::<Reason>();
         let Some(RefusalMessage(message)) = reply.extensions_mut().remove::<RefusalMessage>() else { return };

@@ -4,21 +4,19 @@
 //! in OTLP, is therefore 503 here: by default Prometheus drops a request that is answered with 429.
 
 use crate::body::{self, CountedBody};
-use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
-use crate::refused_requests::{with_message, with_reason};
-use basics::ErrorClass;
+use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::translated::{empty_reply, refused, text_failure};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
+use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
-use http_body_util::{BodyExt, Full};
 use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
 use std::fmt::Display;
 
 /// The path that Prometheus uses, which all senders are configured for.
-pub const PATH: &str = "/api/v1/write";
+pub(crate) const PATH: &str = "/api/v1/write";
 
 const SIGNAL: Telemetry = Telemetry::Metrics;
 
@@ -51,21 +49,21 @@ where
     B::Error: Display,
 {
     if request.method() != Method::POST {
-        let mut reply = failure(StatusCode::METHOD_NOT_ALLOWED, "remote write requests must use POST");
+        let mut reply = text_failure(StatusCode::METHOD_NOT_ALLOWED, "remote write requests must use POST");
         reply.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         return reply;
     }
     let caller = request.extensions_mut().remove::<Caller>();
     let (caller, tenant) = match shared.sender_of(SIGNAL, caller).await {
         Ok(sender) => sender,
-        Err(refusal) => return refused(shared, &refusal),
+        Err(refusal) => return refused(shared, &refusal, text_failure),
     };
     let headers = request.headers();
     let (format, coding) = match format_of(headers).and_then(|format| Ok((format, coding_of(headers)?))) {
         Ok(form) => form,
         Err(message) => {
             shared.refuse(SIGNAL, tenant, RefuseReason::Unsupported);
-            return failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
+            return text_failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
         }
     };
     let claimed_bytes = request.headers().get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
@@ -74,17 +72,17 @@ where
         Ok(body) => body,
         Err(error) => {
             shared.count_unread(SIGNAL, tenant, unread.read_bytes(), &error);
-            return refused(shared, &ReceiveError::Body(error));
+            return refused(shared, &ReceiveError::Body(error), text_failure);
         }
     };
     let receipt = match shared.admit(SIGNAL, (&caller, tenant), format, coding, body).await {
         Ok(receipt) => receipt,
-        Err(refusal) => return refused(shared, &refusal),
+        Err(refusal) => return refused(shared, &refusal, text_failure),
     };
     let response = match receipt.rejected {
-        0 => reply(StatusCode::NO_CONTENT, String::new()),
+        0 => empty_reply(StatusCode::NO_CONTENT),
         // The other samples are stored. Senders do not retry after this status, so nothing arrives twice.
-        _ => failure(StatusCode::BAD_REQUEST, &receipt.message),
+        _ => text_failure(StatusCode::BAD_REQUEST, &receipt.message),
     };
     *written = receipt;
     response
@@ -116,37 +114,6 @@ fn coding_of(headers: &HeaderMap) -> Result<Coding, &'static str> {
         name if name.eq_ignore_ascii_case("zstd") => Ok(Coding::Zstd),
         _ => Err("the content encoding of remote write must be snappy or zstd"),
     }
-}
-
-fn refused(shared: &ReceiverState, refusal: &ReceiveError) -> Response<ReplyBody> {
-    let class = refusal.class();
-    let status = match class {
-        ErrorClass::Invalid => StatusCode::BAD_REQUEST,
-        ErrorClass::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
-        ErrorClass::Forbidden => StatusCode::FORBIDDEN,
-        ErrorClass::NotFound => StatusCode::NOT_FOUND,
-        ErrorClass::Quota | ErrorClass::Overloaded | ErrorClass::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-        ErrorClass::Corrupt | ErrorClass::Internal => StatusCode::INTERNAL_SERVER_ERROR,
-    };
-    let mut reply = failure(status, &refusal.message());
-    if class.is_retryable() {
-        reply.headers_mut().insert(RETRY_AFTER, HeaderValue::from(refusal.retry_seconds(&shared.hints)));
-    }
-    with_reason(reply, refusal.reason())
-}
-
-/// Senders print the first line of a response into their logs.
-fn failure(status: StatusCode, message: &str) -> Response<ReplyBody> {
-    with_message(reply(status, format!("{message}\n")), message)
-}
-
-fn reply(status: StatusCode, text: String) -> Response<ReplyBody> {
-    let mut reply = Response::new(Full::new(Bytes::from(text)).boxed_unsync());
-    *reply.status_mut() = status;
-    if status != StatusCode::NO_CONTENT {
-        reply.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
-    }
-    reply
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The receiver in front of real admission, on a disk in memory: what senders get, and what they cannot take from others.
 
-use crate::OtlpReceiver;
+use crate::Receiver;
 use basics::{Clock, Disk, DiskEntry, DiskFile, MIB, MemoryBudget, OpenMode, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::otlp::response::{Detail, Status};
@@ -36,7 +36,7 @@ impl Clock for StandingClock {
 }
 
 struct Fixture {
-    receiver: OtlpReceiver,
+    receiver: Receiver,
     ingest: Arc<Ingest>,
     disk: FaultyDisk,
     // The log takes entries as long as its workers live; nothing here is stored.
@@ -62,7 +62,7 @@ impl Fixture {
             IngestSettings::default(),
         ));
         Fixture {
-            receiver: OtlpReceiver::new(ingest.clone(), ingest.clone(), ingest.clone()),
+            receiver: Receiver::new(ingest.clone(), ingest.clone(), ingest.clone()),
             ingest,
             disk: faulty,
             _log: Mutex::new(opened),

@@ -1,9 +1,9 @@
 //! A record as Loki shows it: a line, and labels whose values are texts.
 //!
-//! The service, the level and the attributes of the resource are the labels of the stream. All else is structured metadata.
+//! The service and the attributes of the resource are the labels of the stream. All else is structured metadata, the level too.
 //! A label with an empty value is the same as none.
 
-use crate::labels::{DETECTED_LEVEL, LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
+use crate::labels::{DETECTED_LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
 use crate::limits::{LABEL_BYTES, MADE_BYTES_MAX, TEMPLATE_MORE_BYTES_MAX};
 use model::{Level, Record, Stream, UNNAMED_SERVICE, Value};
 use std::borrow::Cow;
@@ -40,9 +40,9 @@ pub struct Entry<'r> {
     pub(crate) text_bytes_max: usize,
 }
 
-/// The labels of the stream that a record with this level belongs to. A name may come twice; the first counts.
-pub fn stream_labels(stream: &Stream, level: Option<Level>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
-    let own = [(SERVICE_NAME, stream.service().unwrap_or(UNNAMED_SERVICE)), (LEVEL, level.map_or("", Level::name))];
+/// The labels of a stream. A name may come twice; the first counts.
+pub fn stream_labels(stream: &Stream) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
+    let own = [(SERVICE_NAME, stream.service().unwrap_or(UNNAMED_SERVICE))];
     let resource = stream.resource.iter().filter(|(key, _)| **key != *"service.name");
     let own = own.into_iter().map(|(name, value)| (name.into(), value.into()));
     own.chain(resource.map(|(key, value)| (label_name(key), text_of(value))))
@@ -98,7 +98,7 @@ impl<'r> Entry<'r> {
         for (name, value) in own.chain(attributes.map(|(key, value)| (label_name(key), text_of(value)))) {
             labels.entry(name).or_insert((value, LabelKind::Metadata));
         }
-        for (name, value) in stream_labels(stream, level) {
+        for (name, value) in stream_labels(stream) {
             labels.entry(name).or_insert((value, LabelKind::Stream));
         }
         labels.retain(|_, (value, _)| !value.is_empty());

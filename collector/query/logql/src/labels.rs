@@ -11,12 +11,10 @@ use std::borrow::Cow;
 
 /// The label with the name of the service. Every record has it.
 pub const SERVICE_NAME: &str = "service_name";
-/// The label with the name of the level, if the record has one.
-pub const LEVEL: &str = "level";
 /// The label in which Grafana looks for the level. Every record has it.
 pub const DETECTED_LEVEL: &str = "detected_level";
 /// The value of [`DETECTED_LEVEL`] for a record without a level.
-pub(crate) const UNKNOWN_LEVEL: &str = "unknown";
+pub const UNKNOWN_LEVEL: &str = "unknown";
 /// Ends the name of a label whose own name is taken.
 pub(crate) const TAKEN_SUFFIX: &str = "_extracted";
 
@@ -25,11 +23,8 @@ pub(crate) const TAKEN_SUFFIX: &str = "_extracted";
 pub enum LabelSource {
     /// The name of its service.
     Service,
-    /// The name of its level.
-    Level {
-        /// The value without a level.
-        otherwise: &'static str,
-    },
+    /// The name of its level, or `unknown`.
+    Level,
     /// The first of these that it has.
     Fields(Vec<Field>),
 }
@@ -79,8 +74,7 @@ impl Keys {
     pub fn source(&self, name: &str) -> LabelSource {
         let own = match name {
             SERVICE_NAME => return LabelSource::Service,
-            LEVEL => return LabelSource::Level { otherwise: "" },
-            DETECTED_LEVEL => return LabelSource::Level { otherwise: UNKNOWN_LEVEL },
+            DETECTED_LEVEL => return LabelSource::Level,
             "trace_id" => Some(Field::TraceId),
             "span_id" => Some(Field::SpanId),
             "event_name" => Some(Field::EventName),
@@ -98,7 +92,7 @@ impl Keys {
 
 /// True for the labels whose value never comes from an attribute of that name.
 fn is_reserved(name: &str) -> bool {
-    [SERVICE_NAME, LEVEL, DETECTED_LEVEL].contains(&name)
+    [SERVICE_NAME, DETECTED_LEVEL].contains(&name)
 }
 
 /// The label of an attribute.

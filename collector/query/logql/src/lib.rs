@@ -32,7 +32,7 @@ pub use change::Change;
 pub use entry::{Entry, LabelKind, stream_labels};
 pub use error::LogqlError;
 pub use label_steps::{LabelSteps, StreamLabel};
-pub use labels::{DETECTED_LEVEL, Keys, LEVEL, LabelSource, SERVICE_NAME, sanitized};
+pub use labels::{DETECTED_LEVEL, Keys, LabelSource, SERVICE_NAME, UNKNOWN_LEVEL, sanitized};
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};
 pub use query::{Grouping, LogQuery, MetricQuery, Parsed, Query, RangeFunction, RangeQuery, Statistic};

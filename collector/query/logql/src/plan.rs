@@ -4,7 +4,7 @@
 //! `| json` still uses the index.
 
 use crate::change::Change;
-use crate::labels::{Keys, LEVEL, LabelSource, TAKEN_SUFFIX};
+use crate::labels::{Keys, LabelSource, UNKNOWN_LEVEL};
 use crate::query::{Condition, Grouping, LogQuery, Stage, Test};
 use model::{Comparison, Field, Filter, Level, Literal, TextTarget, UNNAMED_SERVICE};
 
@@ -95,11 +95,8 @@ fn by_trace_id(condition: &Condition) -> Option<Filter> {
     }
 }
 
-/// A parsed `level` gets a suffix here, because the record's level has that name. In Loki it would not, so queries such
-/// as `| json | level="WARNING"` test both.
 fn source_in_entry(name: &str) -> LabelSource {
-    let parsed = (name == LEVEL).then(|| format!("{LEVEL}{TAKEN_SUFFIX}").into());
-    LabelSource::Fields([name.into()].into_iter().chain(parsed).map(Field::Attribute).collect())
+    LabelSource::Fields(vec![Field::Attribute(name.into())])
 }
 
 fn filter_of(condition: &Condition, source: &dyn Fn(&str) -> LabelSource) -> Filter {
@@ -120,12 +117,12 @@ fn label_filter(source: &LabelSource, test: &Test) -> Filter {
         LabelSource::Service => {
             (field_filter(&Field::Service, test).into_iter().collect(), UNNAMED_SERVICE, Filter::Exists(Field::Service))
         }
-        LabelSource::Level { otherwise } => {
+        LabelSource::Level => {
             let is = |level| {
                 Filter::And(vec![level_is(Comparison::GreaterOrEqual, level), level_is(Comparison::LessOrEqual, level)])
             };
             let levels = Level::ALL.into_iter().filter(|level| test.passes(level.name()));
-            (levels.map(is).collect(), *otherwise, level_is(Comparison::GreaterOrEqual, Level::Trace))
+            (levels.map(is).collect(), UNKNOWN_LEVEL, level_is(Comparison::GreaterOrEqual, Level::Trace))
         }
         LabelSource::Fields(fields) => {
             let has = |field: &Field| match field {

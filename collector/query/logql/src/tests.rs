@@ -142,11 +142,11 @@ fn conditions_go_to_the_store_unless_a_stage_may_have_changed_their_subject() {
 
 #[test]
 fn a_label_finds_every_key_that_is_written_like_it() {
-    let mut keys = Keys::of(["a_b_c", "level_extracted", "_5xx", "user"]);
-    ["a.b_c", "a-b/c", "a.b_c", "a.b", "level", "5xx"].into_iter().for_each(|key| keys.note(key));
+    let mut keys = Keys::of(["a_b_c", "detected_level_extracted", "_5xx", "user"]);
+    ["a.b_c", "a-b/c", "a.b_c", "a.b", "detected.level", "5xx"].into_iter().for_each(|key| keys.note(key));
     let fields = |keys: &[&str]| LabelSource::Fields(keys.iter().map(|key| Field::Attribute((*key).into())).collect());
     assert_eq!(keys.source("a_b_c"), fields(&["a.b_c", "a-b/c"]));
-    assert_eq!(keys.source("level_extracted"), fields(&["level"]));
+    assert_eq!(keys.source("detected_level_extracted"), fields(&["detected.level"]));
     assert_eq!(keys.source("_5xx"), fields(&["5xx"]));
     assert_eq!(keys.source("user"), fields(&["user"]));
 }

@@ -104,6 +104,10 @@ pub struct Account {
     pub masked: BTreeMap<String, u64>,
     /// Records that were dropped since the process started, by rule of `collector.mask.drop`.
     pub dropped_by_rule: BTreeMap<String, u64>,
+    /// Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
+    /// `zipkin`, `syslog`, `scrape`, or `file` for `outrigger send`.
+    #[serde(default)]
+    pub received_by_protocol: BTreeMap<String, u64>,
     pub is_balanced: bool,
 }
 

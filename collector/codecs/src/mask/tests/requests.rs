@@ -34,7 +34,7 @@ fn list(values: Vec<Value>) -> Value {
 fn attributes(card: &str) -> Vec<KeyValue> {
     let text = |text: &str| Value::StringValue(text.into());
     let or_marker = |value: Value| if card == MARKER { text(MARKER) } else { value };
-    let inner = Value::KvlistValue(KeyValueList { values: vec![pair("Password", or_marker(Value::BoolValue(true)))] });
+    let inner = Value::KvlistValue(KeyValueList { values: vec![pair("Password", or_marker(Value::IntValue(7)))] });
     vec![
         pair("http.request.header.authorization", or_marker(list(vec![text("x")]))),
         pair("deep", list(vec![inner, text(card), text("--password"), or_marker(text("x")), text("y")])),
@@ -44,6 +44,7 @@ fn attributes(card: &str) -> Vec<KeyValue> {
         pair("bytes", Value::BytesValue(card.into())),
         pair(card, Value::IntValue(-1)),
         pair("token", text("")),
+        pair("has_password", Value::BoolValue(true)),
     ]
 }
 
@@ -282,4 +283,18 @@ mod suite_proofs {
             }
         }
     }
+}
+
+#[test]
+fn a_metric_may_name_a_kubernetes_secret() {
+    let is_kept = |name: &str, value: &str| {
+        let (mut labels, mut request) = (Vec::new(), Vec::new());
+        crate::remote_write::write::push_labels([(name, value)], &mut labels);
+        crate::remote_write::write::push_sample(&labels, (1, 1.0), None, &mut request);
+        masked(RequestForm::RemoteWrite, &request, &[]).counts == [0]
+    };
+    assert!(is_kept("secret", "shop-tls") && is_kept("secret", "sh.helm.release.v1.shop.v7"));
+    assert!(
+        !is_kept("secret", "Hunter2") && !is_kept("secret", &"a1".repeat(16)) && !is_kept("client_secret", "shop-tls")
+    );
 }

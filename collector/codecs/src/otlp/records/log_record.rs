@@ -3,9 +3,10 @@
 use super::decode::Decoder;
 use super::validate::{RecordFindings, Validator};
 use crate::limits::{
-    ATTRIBUTE_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES,
-    LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
+    ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES,
+    LINE_STREAM_CHARGE_BYTES, LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
 };
+use crate::log_line::{crash, joined};
 use crate::otlp::schema::log_record;
 use crate::otlp::severity;
 use crate::otlp::value::{Scalar, find_scalar, merge_value};
@@ -38,9 +39,11 @@ impl LineCharges {
             bytes += if findings.may_have_kubernetes { KUBERNETES_CHARGE_BYTES } else { 0 };
             self.count += 1;
         }
-        if findings.may_be_line && self.exception_bytes < EXCEPTIONS_CHARGE_BYTES_MAX {
-            // An exception is a copy of some of the record's text.
-            let exception = findings.weight.text_bytes + 3 * ATTRIBUTE_CHARGE_BYTES;
+        if (findings.may_be_line || findings.may_be_crash) && self.exception_bytes < EXCEPTIONS_CHARGE_BYTES_MAX {
+            // An exception is a copy of some of the record's text. The message of a crash is also in its stack trace.
+            let copies = 1 + u64::from(findings.may_be_crash);
+            let keys = if findings.may_be_crash && self.exception_bytes == 0 { EXCEPTION_KEYS_CHARGE_BYTES } else { 0 };
+            let exception = copies * findings.weight.text_bytes + 3 * ATTRIBUTE_CHARGE_BYTES + keys;
             self.exception_bytes += exception;
             bytes += exception;
         }
@@ -54,7 +57,7 @@ impl<'a> Validator<'a> {
         message: &'a [u8],
         findings: &mut RecordFindings,
     ) -> Result<(), Malformed> {
-        let (mut severity, mut is_structured) = (0, false);
+        let (mut severity, mut is_structured, mut text) = (0, false, &[][..]);
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             match field.number {
@@ -64,7 +67,14 @@ impl<'a> Validator<'a> {
                 log_record::SEVERITY_TEXT | log_record::EVENT_NAME => findings.weight.add_text(field.bytes()?),
                 log_record::BODY => {
                     findings.weight.add_value(field.bytes()?, 1, self.limits.depth_max)?;
-                    is_structured |= is_structured_body(field.bytes()?);
+                    match find_scalar(field.bytes()?) {
+                        Ok(Some(Scalar::Str(line))) => {
+                            is_structured |= LineSyntax::of(line) != LineSyntax::Plain;
+                            text = line;
+                        }
+                        Ok(Some(Scalar::Empty | Scalar::Bool(_) | Scalar::Int(_) | Scalar::Double(_))) | Err(_) => {}
+                        Ok(None) => is_structured = true,
+                    }
                 }
                 log_record::ATTRIBUTES => self.read_attribute(field.bytes()?, findings)?,
                 log_record::DROPPED_ATTRIBUTES_COUNT => {
@@ -81,19 +91,13 @@ impl<'a> Validator<'a> {
         findings.unknown_severity = severity > 24;
         findings.lacks_severity = !(1..=24).contains(&severity);
         findings.may_be_line = is_structured || findings.lacks_severity && findings.attributes > 0;
+        findings.may_be_crash = crash::may_be_in(text);
+        findings.is_joined = findings.may_be_crash && severity == 0 && joined::split(text).is_some();
         let has_nested_values = findings.weight.nodes > u64::from(findings.attributes) + 1;
         if (findings.may_be_line || has_nested_values) && self.lines.may_add_streams() {
             findings.may_have_kubernetes = KUBERNETES.find(message).is_some();
         }
         Ok(())
-    }
-}
-
-fn is_structured_body(value: &[u8]) -> bool {
-    match find_scalar(value) {
-        Ok(Some(Scalar::Str(text))) => LineSyntax::of(text) != LineSyntax::Plain,
-        Ok(Some(Scalar::Empty | Scalar::Bool(_) | Scalar::Int(_) | Scalar::Double(_))) | Err(_) => false,
-        Ok(None) => true,
     }
 }
 

@@ -89,6 +89,10 @@ pub(super) struct RecordFindings {
     pub(super) lacks_severity: bool,
     /// A log record whose body or attributes may hold fields of its own.
     pub(super) may_be_line: bool,
+    /// A log record whose body may hold a stack trace.
+    pub(super) may_be_crash: bool,
+    /// A log record whose body is two records.
+    pub(super) is_joined: bool,
     pub(super) may_have_kubernetes: bool,
     /// A fault that is specific to its kind of record.
     pub(super) own_fault: Option<RejectReason>,
@@ -193,6 +197,7 @@ impl<'a> Validator<'a> {
             return Ok(false);
         }
         self.validation.has_untimed |= findings.time_unix_nano == 0 && findings.other_time_unix_nano == 0;
+        self.validation.has_joined_lines |= findings.is_joined;
         let notes = &mut self.validation.notes;
         notes.unknown_severities += u32::from(findings.unknown_severity);
         notes.invalid_trace_ids += u32::from(!matches!(findings.trace_id_bytes, 0 | 16));

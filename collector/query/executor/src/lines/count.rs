@@ -284,14 +284,14 @@ impl<'a> Counter<'a> {
         let stream = &batch.streams()[batch.stream_indexes()[row] as usize];
         let level = Severity(columns.severity()[row]).level();
         if *self.request.grouping == Grouping::Streams {
-            return self.table.series(stream_labels(stream, level), held, guard);
+            return self.table.series(stream_labels(stream), held, guard);
         }
         let mut labels = Vec::with_capacity(self.sources.len());
         for (name, source) in &self.sources {
             let mut text = String::new();
             match source {
                 LabelSource::Service => text.push_str(stream.service().unwrap_or(UNNAMED_SERVICE)),
-                LabelSource::Level { otherwise } => text.push_str(level.map_or(otherwise, Level::name)),
+                LabelSource::Level => text.push_str(level.map_or(logql::UNKNOWN_LEVEL, Level::name)),
                 LabelSource::Fields(fields) => {
                     for field in fields {
                         if text.is_empty()

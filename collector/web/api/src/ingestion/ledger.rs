@@ -142,6 +142,7 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
         retries: view.retries,
         masked,
         dropped_by_rule,
+        received_by_protocol: view.by_protocol.into_iter().map(|(way, count)| (way.name().to_owned(), count)).collect(),
         is_balanced,
     }
 }

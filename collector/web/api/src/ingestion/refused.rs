@@ -56,7 +56,7 @@ fn newest(ctx: &QueryContext<'_>, own: Option<&TenantName>) -> Result<BufferedRe
 /// How to fix a request that was refused for this reason; the message says what was wrong with it.
 fn remedy(reason: &str) -> &'static str {
     match reason {
-        "malformed" => "send OTLP as protobuf or JSON, with the matching content type",
+        "malformed" => "check that the path and the content type match what the sender writes",
         "too_large" => "send smaller batches",
         "unsupported" => "send application/x-protobuf or application/json; plain, gzip or zstd",
         "unknown_path" => {
@@ -64,6 +64,9 @@ fn remedy(reason: &str) -> &'static str {
         }
         "wrong_method" => "this port only accepts telemetry; the web UI and the API use a separate port",
         "wrong_port" => "send OTLP to port 4317 (gRPC) or 4318 (HTTP), unless others are configured",
+        "rejected" => "the sender was not told, because it would repeat the whole request; see the error message",
+        "not_allowed" => "add the sender's address to `allow` of the syslog listener",
+        "tls" => "configure the sender for TLS, with the authority of this server's certificate",
         "quota" => "raise the tenant's quota, or send less data",
         "memory" | "log_busy" | "store_busy" | "stopping" | "new_tenant" => "senders retry automatically",
         "log_full" => "free disk space, or shorten the retention",

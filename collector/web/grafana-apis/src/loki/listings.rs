@@ -83,7 +83,7 @@ pub(super) fn drilldown_limits(ctx: &QueryContext<'_>, _: &Request) -> Result<Bu
     let limits = serde_json::json!({
         "discover_log_levels": true,
         "discover_service_name": [logql::SERVICE_NAME],
-        "log_level_fields": [logql::LEVEL],
+        "log_level_fields": ["level"],
         "max_entries_limit_per_query": LIMIT_MAX,
         "max_query_length": "0s",
         "max_query_lookback": "0s",

@@ -1,4 +1,4 @@
-//! The OTLP receiver. It serves gRPC and HTTP on every port it is given, and tells them apart by content type.
+//! The receiver of all protocols over HTTP. It tells gRPC from the others by its content type, and these by their paths.
 //!
 //! The three `Export` calls are implemented directly on hyper's HTTP/2 (see `otlp_grpc`), because a general gRPC server
 //! refuses an oversized message before our code runs, with a status that OTLP defines as retryable.
@@ -8,7 +8,7 @@ use crate::limits::{STORE_POLL_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::refused_requests::{Sender, reason_of};
 use crate::retry_hint::{self, RetryHints};
-use crate::{health, marks, otlp_grpc, otlp_http, remote_write};
+use crate::{elasticsearch, health, loki_push, marks, otlp_grpc, otlp_http, remote_write, zipkin};
 use basics::{ErrorClass, TenantId, TenantName};
 use bytes::Bytes;
 use codecs::inflate::Coding;
@@ -18,7 +18,8 @@ use http_body_util::BodyExt;
 use http_body_util::combinators::UnsyncBoxBody;
 use parking_lot::Mutex;
 use pipeline::{
-    Format, Ingest, IngestError, IngestRequest, Receipt, RefuseReason, RefusedRequest, Telemetry, TenantDirectoryError,
+    Format, Ingest, IngestError, IngestRequest, Receipt, RefuseReason, RefusedRequest, Submission, Telemetry,
+    TenantDirectoryError,
 };
 use service::{Caller, Scope};
 use std::collections::HashMap;
@@ -26,13 +27,14 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::error::Elapsed;
 
 /// The body of every reply: entirely in memory, with trailers where gRPC needs them.
 pub type ReplyBody = UnsyncBoxBody<Bytes, Infallible>;
 
-/// Receives OTLP requests. It is cloned for each connection, and the clones share their state.
+/// Receives requests. It is cloned for each connection, and the clones share their state.
 #[derive(Clone)]
-pub struct OtlpReceiver {
+pub struct Receiver {
     pub(crate) shared: Arc<ReceiverState>,
 }
 
@@ -47,12 +49,12 @@ pub(crate) struct ReceiverState {
     pub(crate) new_tenants: NewTenants,
 }
 
-impl OtlpReceiver {
+impl Receiver {
     /// A receiver in front of the admission of logs, spans and metrics.
-    pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpReceiver {
+    pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> Receiver {
         let (allowances, waiting_lines) = (Mutex::default(), Default::default());
         let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
-        OtlpReceiver {
+        Receiver {
             shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, waiting_lines, hints, new_tenants }),
         }
     }
@@ -71,6 +73,9 @@ impl OtlpReceiver {
         let mut reply = match request.uri().path() {
             marks::PATH if !is_grpc => marks::handle(&self.shared, request).await,
             remote_write::PATH if !is_grpc => remote_write::handle(&self.shared, request).await,
+            path if !is_grpc && loki_push::is_path(path) => loki_push::handle(&self.shared, request).await,
+            path if !is_grpc && zipkin::is_path(path) => zipkin::handle(&self.shared, request).await,
+            _ if !is_grpc && elasticsearch::is_meant(&request) => elasticsearch::handle(&self.shared, request).await,
             _ if !is_grpc => otlp_http::handle(&self.shared, request).await,
             health::CHECK_PATH => health::check(request).await,
             _ => otlp_grpc::handle(&self.shared, request).await,
@@ -80,8 +85,8 @@ impl OtlpReceiver {
     }
 }
 
-impl OtlpReceiver {
-    /// Like [`OtlpReceiver::handle`], for a request that came to the port of the API.
+impl Receiver {
+    /// Like [`Receiver::handle`], for a request that came to the port of the API.
     pub async fn handle_on_web<B>(&self, request: Request<B>) -> Response<service::ResponseBody>
     where
         B: Body<Data = Bytes> + Unpin + Send,
@@ -91,13 +96,31 @@ impl OtlpReceiver {
     }
 }
 
-/// Builds the OTLP response to a request that the server refused before it reached the receiver.
+/// True for the paths that accept telemetry on the port of the API too, because that is the address that their senders have.
+pub fn is_sending_path(path: &str) -> bool {
+    [marks::PATH, remote_write::PATH].contains(&path)
+        || loki_push::is_path(path)
+        || zipkin::is_path(path)
+        || elasticsearch::has_prefix(path)
+}
+
+/// Builds the response to a request that the server refused before it reached the receiver, in the request's protocol.
 pub fn refuse(refusal: &service::Refusal, request: &http::request::Parts) -> Response<service::ResponseBody> {
-    let reply = if is_grpc(&request.headers) {
+    let path = request.uri.path();
+    let mut reply = if is_grpc(&request.headers) {
         otlp_grpc::refused_by_server(refusal)
+    } else if loki_push::is_path(path) || zipkin::is_path(path) {
+        crate::translated::text_failure(refusal.status(), &refusal.to_string())
+    } else if elasticsearch::has_prefix(path) || elasticsearch::is_of_documents(path) {
+        elasticsearch::failure(refusal.status(), &refusal.to_string())
     } else {
         otlp_http::refused_by_server(refusal, &request.headers)
     };
+    // Some clients send a password only when they are asked for one. A browser would ask its user, but only gets pages.
+    if reply.status() == http::StatusCode::UNAUTHORIZED && request.method != http::Method::GET {
+        let challenge = http::HeaderValue::from_static("Basic realm=\"outrigger\"");
+        reply.headers_mut().append(http::header::WWW_AUTHENTICATE, challenge);
+    }
     reply.map(|body| body.map_err(|never: Infallible| match never {}).boxed_unsync())
 }
 
@@ -106,6 +129,8 @@ pub fn refuse(refusal: &service::Refusal, request: &http::request::Parts) -> Res
 pub(crate) enum ReceiveError {
     Body(BodyError),
     Ingest(IngestError),
+    /// The content coding is unknown.
+    Coding,
     /// The caller may not send telemetry.
     NotAllowed,
     /// The caller's tenant is new and could not be given an id.
@@ -125,6 +150,7 @@ impl ReceiveError {
         match self {
             ReceiveError::Body(error) => error.class(),
             ReceiveError::Ingest(error) => error.class(),
+            ReceiveError::Coding => ErrorClass::Invalid,
             ReceiveError::NotAllowed => ErrorClass::Forbidden,
             ReceiveError::Tenant(error) => error.class(),
             ReceiveError::NewTenantsWait => ErrorClass::Overloaded,
@@ -141,6 +167,7 @@ impl ReceiveError {
             }
             ReceiveError::Body(_)
             | ReceiveError::Ingest(_)
+            | ReceiveError::Coding
             | ReceiveError::NotAllowed
             | ReceiveError::Tenant(_)
             | ReceiveError::NewTenantsWait
@@ -156,6 +183,7 @@ impl ReceiveError {
             ReceiveError::TooManyNewTenants { wait } => retry_hint::seconds_until(*wait),
             ReceiveError::Body(_)
             | ReceiveError::Ingest(_)
+            | ReceiveError::Coding
             | ReceiveError::NotAllowed
             | ReceiveError::Tenant(_)
             | ReceiveError::NewTenantsWait
@@ -168,6 +196,7 @@ impl ReceiveError {
         match self {
             ReceiveError::Body(error) => error.to_string(),
             ReceiveError::Ingest(error) => error.to_string(),
+            ReceiveError::Coding => "the content encoding must be none, gzip or zstd".to_owned(),
             ReceiveError::NotAllowed => "this token may not send telemetry; it needs the scope `ingest`".to_owned(),
             ReceiveError::Tenant(TenantDirectoryError::Disk { .. }) => {
                 "cannot write the id of the new tenant to disk; try again".to_owned()
@@ -192,7 +221,7 @@ impl ReceiverState {
     }
 
     /// The admission of a signal.
-    fn ingest(&self, signal: Telemetry) -> &Arc<Ingest> {
+    pub(crate) fn ingest(&self, signal: Telemetry) -> &Arc<Ingest> {
         match signal {
             Telemetry::Logs => &self.logs,
             Telemetry::Spans => &self.spans,
@@ -234,7 +263,7 @@ impl ReceiverState {
 
     /// Waits while the store is behind. The body is read and charged first, because an HTTP/1.1 sender that is answered
     /// while it is still writing sees a broken connection instead of the response.
-    async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), ReceiveError> {
+    async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), Elapsed> {
         let ingest = self.ingest(signal);
         let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
         if !turn.is_zero() {
@@ -249,20 +278,36 @@ impl ReceiverState {
                 tokio::time::sleep(STORE_POLL_INTERVAL).await;
             }
         };
-        let waited = tokio::time::timeout(STORE_WAIT, caught_up).await;
-        waited.map_err(|_| ReceiveError::Ingest(ingest.refuse_store_busy(tenant, bytes)))
+        tokio::time::timeout(STORE_WAIT, caught_up).await
     }
 
     /// Submits a body and waits until it is durable.
     pub(crate) async fn admit(
         &self,
         signal: Telemetry,
-        (caller, tenant): (&Caller, TenantId),
+        sender: (&Caller, TenantId),
         format: Format,
         coding: Coding,
         body: ReservedBody,
     ) -> Result<Receipt, ReceiveError> {
-        self.wait_for_store(signal, tenant, body.plain.len() as u64).await?;
+        self.admit_as(Submission::of(format), signal, sender, (format, coding), body).await
+    }
+
+    /// Like [`ReceiverState::admit`], for another protocol than the body's.
+    pub(crate) async fn admit_as(
+        &self,
+        submission: Submission,
+        signal: Telemetry,
+        (caller, tenant): (&Caller, TenantId),
+        (format, coding): (Format, Coding),
+        body: ReservedBody,
+    ) -> Result<Receipt, ReceiveError> {
+        if self.wait_for_store(signal, tenant, body.plain.len() as u64).await.is_err() {
+            return Err(ReceiveError::Ingest(match submission.is_last_attempt {
+                true => self.ingest(signal).refuse_store_busy(tenant, body.plain.len() as u64),
+                false => IngestError::StoreBusy,
+            }));
+        }
         let has_slow_rules = self.ingest(signal).has_slow_rules(tenant, body.plain.len() as u64);
         let thread = if has_slow_rules { self.allowance(tenant).thread().await } else { None };
         // The token may have been revoked while the body was being read.
@@ -275,9 +320,10 @@ impl ReceiverState {
         let bytes = if has_slow_rules { usize::MAX } else { plain.len() };
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
         crate::body::off_the_loop(bytes, || {
-            self.ingest(signal).admit(request, move |verdict| {
+            let done = Box::new(move |verdict| {
                 basics::ignore_error(done.send(verdict).map_err(|_| "gone"), "the sender went away; its records stay");
             });
+            self.ingest(signal).admit_as(submission, request, done);
         });
         drop(thread);
         match response.await {

@@ -1,0 +1,135 @@
+//! Documents for Elasticsearch, translated into OTLP log records.
+//!
+//! A document that is not JSON is kept as a plain line. Some clients answer the refusal of one item by sending the whole batch
+//! again, for ever.
+//!
+//! Source: "Bulk index or delete documents" in Elasticsearch's API reference.
+
+use crate::CodecError;
+use crate::limits::{INDEX_BYTES_MAX, RECORDS_MAX};
+use crate::protobuf::text;
+use crate::translation::RequestBuilder;
+use crate::translation::document::Document;
+use model::{Zone, json};
+use std::borrow::Cow;
+
+const NO_ACTION: &str = "the first line must be an action such as {\"create\":{}}, with its document on the next line; \
+    to load a file of JSON lines, use `outrigger send`";
+
+/// What an item of a bulk request asks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum Action {
+    Index,
+    Create,
+    Update,
+    Delete,
+}
+
+impl Action {
+    /// As requests and responses write it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Action::Index => "index",
+            Action::Create => "create",
+            Action::Update => "update",
+            Action::Delete => "delete",
+        }
+    }
+}
+
+/// An item of a bulk request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Item {
+    /// What it asks for.
+    pub action: Action,
+    /// False for an update, a deletion, and an action without a document.
+    pub is_record: bool,
+}
+
+/// Translates a bulk request, and returns its items. `index` is the one that its path names.
+///
+/// # Errors
+/// When the body does not begin with an action, has too many items, or grows beyond the builder's limit.
+pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<Vec<Item>, CodecError> {
+    out.expect_bytes(body.len());
+    let body = text::lossy(body);
+    let mut lines = lines_of(&body).peekable();
+    let (mut items, mut previous) = (Vec::new(), None);
+    while let Some(line) = lines.next() {
+        // Most requests repeat one action line.
+        let read = previous.filter(|(same, _)| *same == line).map(|(_, read)| read).or_else(|| action_of(line));
+        previous = read.map(|read| (line, read));
+        let (action, own_index, document) = match read {
+            Some((Action::Delete, own_index)) => (Action::Delete, own_index, None),
+            Some((action, own_index)) => (action, own_index, lines.next_if(|next| *next != line)),
+            None if items.is_empty() => return Err(CodecError::OtherProtocol(NO_ACTION)),
+            None => (Action::Index, None, Some(line)),
+        };
+        let document = document.filter(|_| action != Action::Update);
+        if let Some(document) = document {
+            write(document, &own_index.map_or(Cow::Borrowed(index), json::unescaped), out);
+        }
+        items.push(Item { action, is_record: document.is_some() });
+        if items.len() > RECORDS_MAX as usize {
+            return Err(CodecError::TooManyRecords { limit: RECORDS_MAX });
+        }
+        out.check_size()?;
+    }
+    if items.is_empty() { Err(CodecError::OtherProtocol(NO_ACTION)) } else { Ok(items) }
+}
+
+/// Translates one document.
+///
+/// # Errors
+/// When the body is empty, or grows beyond the builder's limit.
+pub fn from_document(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
+    match text::lossy(body).trim() {
+        "" => return Err(CodecError::OtherProtocol("the request has no document")),
+        document => write(document, index, out),
+    }
+    out.check_size()
+}
+
+/// The lines that are not blank.
+fn lines_of(body: &str) -> impl Iterator<Item = &str> {
+    let mut start = 0;
+    let ends = memchr::memchr_iter(b'\n', body.as_bytes()).chain([body.len()]);
+    let lines = ends.filter_map(move |end| body.get(std::mem::replace(&mut start, end + 1)..end));
+    lines.map(str::trim_ascii).filter(|line| !line.is_empty())
+}
+
+/// Reads `{"create":{"_index":"logs"}}`. Clients add keys of their own at both levels.
+fn action_of(line: &str) -> Option<(Action, Option<&str>)> {
+    let mut found = None;
+    json::members(line, &mut |key, value| {
+        let mut actions = [Action::Index, Action::Create, Action::Update, Action::Delete].into_iter();
+        if let Some(action) = actions.find(|action| action.name() == key && value.starts_with('{')) {
+            let mut index = None;
+            json::members(value, &mut |key, value| index = index.or(json::string(value).filter(|_| key == "_index")));
+            found = Some((action, index));
+        }
+    })?;
+    found
+}
+
+fn write(document: &str, index: &str, out: &mut RequestBuilder) {
+    let (index, _) = index.split_at(index.floor_char_boundary(INDEX_BYTES_MAX));
+    let document = Document::read(document);
+    out.resource(|resource| {
+        document.describe(without_date(index), resource);
+        resource.text("elasticsearch.index", index);
+    });
+    document.write(document.time(Zone::Utc), out);
+}
+
+/// `shop` for `shop-2026.12.29`, and `filebeat` for `filebeat-9.1.0`.
+fn without_date(index: &str) -> &str {
+    let name = index.trim_end_matches(|last: char| last.is_ascii_digit() || matches!(last, '.' | '-' | '_'));
+    let suffix = index.get(name.len()..).unwrap_or("");
+    let date = suffix.find(['-', '_', '.']).filter(|start| suffix.len() - start > 4 && !name.is_empty());
+    date.and_then(|start| index.get(..name.len() + start)).unwrap_or(index)
+}
+
+#[cfg(test)]
+mod tests;

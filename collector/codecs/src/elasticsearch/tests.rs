@@ -1,0 +1,82 @@
+use super::*;
+use crate::tests::translated::{builder, logs, with_ids};
+
+#[track_caller]
+fn check(document: &str, want: &str) {
+    let mut out = builder();
+    from_bulk(with_ids(&format!("{{\"index\":{{}}}}\n{document}\n")).as_bytes(), "logs-2027.01.15", &mut out).unwrap();
+    let shown = logs(out).concat().replace(" elasticsearch.index=logs-2027.01.15", "");
+    assert_eq!(shown.replace(document, "DOCUMENT"), want);
+}
+
+#[test]
+fn a_loggers_document_is_the_body_and_keeps_a_time_of_any_age() {
+    check(
+        r#"{"@timestamp":"2026-01-01T00:00:00.250Z","message":"a","severity":"error","fields":{"service":"cart","trace_id":"TRACE"}}"#,
+        "2026-01-01T00:00:00.250Z error {cart} DOCUMENT TRACE",
+    );
+    check(
+        r#"{"level":40,"time":1799999940000,"hostname":"web-1","msg":"a"}"#,
+        "07:59:00Z warn {logs host.name=web-1} DOCUMENT",
+    );
+    check(r#"{"@timestamp":"yesterday","service":{"name":"cart"}}"#, "{cart} DOCUMENT");
+}
+
+#[test]
+fn a_shippers_envelope_is_opened() {
+    check(
+        r#"{"message":" no card#012 at Pay(1)","fromhost":"web-1","priority":"err","timereported":"2027-01-15T07:59:00+00:00"}"#,
+        "07:59:00Z error {logs host.name=web-1} no card\n at Pay(1) {fromhost=web-1 priority=err stack of 2}",
+    );
+    check(
+        r#"{"PROGRAM":"cart","PRIORITY":"warning","MESSAGE":"slow","FACILITY":"user","@timestamp":"2027-01-15T07:59:00+00:00"}"#,
+        "07:59:00Z warn {cart} slow {PROGRAM=cart PRIORITY=warning FACILITY=user}",
+    );
+    check(
+        r#"{"message":"level=error trace_id=TRACE","agent":{"ephemeral_id":"a"},"log":{"offset":7},"container":{"name":"cart"}}"#,
+        "error {cart} level=error trace_id=TRACE {agent.ephemeral_id=a log.offset:7 container.name=cart} TRACE",
+    );
+}
+
+#[test]
+fn each_action_has_an_item_and_an_odd_document_is_kept() {
+    let lines = [
+        r#"{"attempts":0,"create":{"_index":"shop2","_type":"_doc","pipeline":null}}"#,
+        r#"{"msg":"cut of"#,
+        r#"{"delete":{"_id":"1"}}"#,
+        r#"{"update":{"_id":"1"}}"#,
+        r#"{"doc":{}}"#,
+        "",
+        "stray",
+        r#"{"index":{}}"#,
+        r#"{"index":{}}"#,
+        "last",
+    ];
+    let mut out = builder();
+    let items = from_bulk(lines.join("\r\n").as_bytes(), "", &mut out).unwrap();
+    let items: Vec<_> = items.iter().map(|item| (item.action.name(), item.is_record)).collect();
+    assert_eq!(
+        items,
+        [("create", true), ("delete", false), ("update", false), ("index", true), ("index", false), ("index", true)]
+    );
+    assert_eq!(logs(out), [r#"{shop2 elasticsearch.index=shop2} {"msg":"cut of"#, "stray", "last"]);
+}
+
+#[test]
+fn lines_without_actions_are_refused_with_advice() {
+    for body in ["", "{\"msg\":\"a\"}\n"] {
+        let error = from_bulk(body.as_bytes(), "logs", &mut builder()).unwrap_err();
+        assert!(error.to_string().contains("outrigger send"), "{error}");
+    }
+}
+
+#[test]
+fn equal_requests_differ_unless_their_times_tell_them_apart() {
+    let request = |time: &str, now| {
+        let mut out = RequestBuilder::new(basics::Timestamp(now), usize::MAX);
+        from_document(format!(r#"{{"@timestamp":"2027-01-15T07:59:{time}Z"}}"#).as_bytes(), "a", &mut out).unwrap();
+        out.finish()
+    };
+    assert_ne!(request("00", 1), request("00", 2));
+    assert_eq!(request("00.123", 1), request("00.123", 2));
+}

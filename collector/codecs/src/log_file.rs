@@ -1,0 +1,218 @@
+//! The bytes of a log file, translated into OTLP log records.
+//!
+//! Each line is judged on its own, so a file may mix formats. A wrapper of a container runtime, of journald or of syslog is
+//! opened first. Then the lines of a stack trace are joined.
+//!
+//! Always true:
+//! - every line that is not blank ends up in a record, and at most a few of [`LINE_BYTES_MAX`] are held;
+//! - a line without a time has that of the line before it;
+//! - all records of the bytes before [`LogFile::written_offset`] are in a request.
+//!
+//! Start at [`LogFile::push`].
+
+mod entry;
+mod journal;
+mod multiline;
+mod origin;
+
+pub use origin::Origin;
+
+use crate::limits::LINE_BYTES_MAX;
+use crate::log_line::LineReader;
+use crate::protobuf::text;
+use crate::translation::RequestBuilder;
+use basics::Timestamp;
+use entry::{Entry, Wrapper};
+use model::{Level, LineSyntax, Zone, json};
+use multiline::Trace;
+
+/// A file that is being read.
+#[derive(Debug)]
+pub struct LogFile {
+    origin: Origin,
+    zone: Zone,
+    /// When the file was last written. It gives the year to dates without one.
+    modified: Option<Timestamp>,
+    /// The start of a line whose end has not been read, and its offset in the file.
+    unfinished: (Vec<u8>, u64),
+    /// For standard output and for standard error, which a container's log interleaves.
+    lanes: [Lane; 2],
+    last_time: Option<Timestamp>,
+    reader: LineReader,
+    counts: Counts,
+}
+
+/// What was read of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Counts {
+    /// Lines, including blank ones.
+    pub lines: u64,
+    /// Records that have no time, because none of the lines so far had one.
+    pub untimed: u64,
+    /// Entries of the journal whose message `journalctl` has left out.
+    pub omitted_messages: u64,
+    /// The oldest and the newest time of a record.
+    pub times: Option<(Timestamp, Timestamp)>,
+}
+
+impl Counts {
+    /// Adds what was read later.
+    pub fn add(&mut self, more: Counts) {
+        self.lines += more.lines;
+        self.untimed += more.untimed;
+        self.omitted_messages += more.omitted_messages;
+        self.times =
+            self.times.into_iter().chain(more.times).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+    }
+}
+
+/// Each has the offset of its first line.
+#[derive(Debug, Default)]
+struct Lane {
+    /// The pieces so far of a line that a container runtime has split.
+    pieces: Option<(Entry, u64)>,
+    /// The record that further lines may continue.
+    pending: Option<(Entry, u64, Trace)>,
+}
+
+impl LogFile {
+    /// Begins at `offset`, which is the start of a line. `zone` is that of times that name none.
+    pub fn new(origin: Origin, zone: Zone, modified: Option<Timestamp>, offset: u64) -> LogFile {
+        LogFile {
+            origin,
+            zone,
+            modified,
+            unfinished: (Vec::new(), offset),
+            lanes: Default::default(),
+            last_time: None,
+            reader: LineReader::default(),
+            counts: Counts::default(),
+        }
+    }
+
+    /// Reads the next bytes. The last record is held back, since the next line may continue it.
+    pub fn push(&mut self, bytes: &[u8], out: &mut RequestBuilder) {
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.unfinished.0.extend_from_slice(piece);
+            while self.unfinished.0.len() > LINE_BYTES_MAX {
+                let is_start = |at: &usize| self.unfinished.0.get(*at).is_some_and(|byte| byte & 0xc0 != 0x80);
+                self.end_line((LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(is_start).unwrap_or(LINE_BYTES_MAX), out);
+            }
+            if piece.ends_with(b"\n") {
+                self.end_line(self.unfinished.0.len(), out);
+                self.counts.lines += 1;
+            }
+        }
+    }
+
+    /// Writes the records that were held back, because the writer has paused. Half a line stays.
+    pub fn flush(&mut self, out: &mut RequestBuilder) {
+        let first = usize::from(
+            self.lanes.each_ref().map(|lane| lane.pending.as_ref().map(|(_, offset, _)| *offset)).is_sorted(),
+        );
+        self.write_pending(1 - first, out);
+        self.write_pending(first, out);
+    }
+
+    /// Writes all that is left at the end of the file.
+    pub fn finish(&mut self, out: &mut RequestBuilder) {
+        if !self.unfinished.0.is_empty() {
+            self.push(b"\n", out);
+            self.unfinished.1 -= 1;
+        }
+        let unended: Vec<_> = self.lanes.iter_mut().filter_map(|lane| lane.pieces.take()).collect();
+        unended.into_iter().for_each(|(entry, offset)| self.add(entry, offset, out));
+        self.flush(out);
+    }
+
+    /// The offset from which the file must be read again to get all records that were not written yet.
+    pub fn written_offset(&self) -> u64 {
+        let pieces = self.lanes.iter().filter_map(|lane| lane.pieces.as_ref().map(|(_, offset)| *offset));
+        let pending = self.lanes.iter().filter_map(|lane| lane.pending.as_ref().map(|(_, offset, _)| *offset));
+        pieces.chain(pending).min().unwrap_or(self.unfinished.1)
+    }
+
+    /// What was read since the last call.
+    pub fn take_counts(&mut self) -> Counts {
+        std::mem::take(&mut self.counts)
+    }
+
+    /// Takes the first `length` bytes of the unfinished line for a line.
+    fn end_line(&mut self, length: usize, out: &mut RequestBuilder) {
+        let (bytes, offset) = (self.unfinished.0.get(..length).unwrap_or_default(), self.unfinished.1);
+        let line = text::lossy(bytes);
+        // A file that was truncated under its writer begins with zeros.
+        let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
+        let mut entry = Entry::of_line(line, self.zone, self.modified.unwrap_or(out.now()));
+        self.unfinished.0.drain(..length);
+        self.unfinished.1 += length as u64;
+        self.counts.omitted_messages += u64::from(matches!(entry.wrapper, Wrapper::Journal { is_omitted: true, .. }));
+
+        let Some(lane) = self.lanes.get_mut(entry.lane()) else { return };
+        let mut first_offset = offset;
+        if let Some((earlier, offset)) = lane.pieces.take() {
+            entry = Entry { text: earlier.text + &entry.text, time: earlier.time, ..entry };
+            first_offset = offset;
+        }
+        if matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. }) && entry.text.len() < LINE_BYTES_MAX / 2
+        {
+            lane.pieces = Some((entry, first_offset));
+        } else {
+            self.add(entry, first_offset, out);
+        }
+    }
+
+    /// Appends a line to the pending record, or begins the next record with it.
+    fn add(&mut self, mut entry: Entry, offset: u64, out: &mut RequestBuilder) {
+        let own_time = self.reader.time(&entry.text, self.zone, self.modified.unwrap_or(out.now()));
+        let is_whole = LineSyntax::of(entry.text.as_bytes()) == LineSyntax::Json
+            && !entry.text.starts_with([' ', '\t'])
+            && json::members(&entry.text, &mut |_, _| ()).is_some();
+        let lane = entry.lane();
+        if let Some((pending, _, trace)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.as_mut())
+            && !is_whole
+            && own_time.is_none()
+            && pending.has_writer_of(&entry)
+            && pending.text.len() + entry.text.len() < LINE_BYTES_MAX
+        {
+            let mut is_problem = || {
+                let level = self
+                    .reader
+                    .severity(&pending.text)
+                    .max(Level::parse(pending.priority).map(|level| level.lowest().0));
+                level.map_or_else(|| pending.text.contains("Error"), |level| level >= Level::Warn.lowest().0)
+            };
+            if trace.is_continued_by(&entry.text, &mut is_problem) {
+                pending.text.extend(["\n", &entry.text]);
+                return *trace = trace.after(&entry.text);
+            }
+        }
+        if entry.text.trim().is_empty() {
+            return;
+        }
+        self.write_pending(lane, out);
+        entry.time = entry.time.or(own_time).or(self.last_time);
+        self.last_time = entry.time;
+        let trace = Trace::of_first(&entry.text, own_time.is_some());
+        if let Some(lane) = self.lanes.get_mut(lane) {
+            lane.pending = Some((entry, offset, trace));
+        }
+        if is_whole {
+            self.write_pending(lane, out);
+        }
+    }
+
+    fn write_pending(&mut self, lane: usize, out: &mut RequestBuilder) {
+        let Some((mut entry, ..)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.take()) else { return };
+        // An object that is printed over several lines has its time only as a whole.
+        if entry.text.starts_with("{\n") {
+            entry.time = self.reader.time(&entry.text, self.zone, out.now()).or(entry.time);
+        }
+        let (untimed, times) = (u64::from(entry.time.is_none()), entry.time.map(|time| (time, time)));
+        self.counts.add(Counts { untimed, times, ..Counts::default() });
+        entry.write(&self.origin, out);
+    }
+}
+
+#[cfg(test)]
+mod tests;

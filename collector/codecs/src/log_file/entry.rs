@@ -1,0 +1,151 @@
+//! A line of a file without its wrapper, and the record that it becomes.
+
+use super::{Origin, journal};
+use crate::syslog::{self, Message};
+use crate::translation::document::Document;
+use crate::translation::{HOST_NAME, RequestBuilder, SERVICE_NAME};
+use basics::Timestamp;
+use model::{LineSyntax, Zone, json};
+
+/// A line, and what its wrapper says. A missing text is empty.
+#[derive(Debug, Default)]
+pub(super) struct Entry {
+    pub(super) text: String,
+    pub(super) time: Option<Timestamp>,
+    /// The name of a syslog severity.
+    pub(super) priority: &'static str,
+    pub(super) program: String,
+    pub(super) process: String,
+    pub(super) host: String,
+    pub(super) wrapper: Wrapper,
+}
+
+#[derive(Debug, Default)]
+pub(super) enum Wrapper {
+    #[default]
+    None,
+    /// Docker's JSON, or the format of containerd and CRI-O.
+    Container {
+        is_stderr: bool,
+        is_partial: bool,
+    },
+    Syslog {
+        fields: Vec<(String, String)>,
+    },
+    /// An object of `journalctl -o json`.
+    Journal {
+        object: String,
+        is_omitted: bool,
+    },
+}
+
+impl Entry {
+    /// Opens the wrapper of a line, if it has one.
+    pub(super) fn of_line(line: &str, zone: Zone, now: Timestamp) -> Entry {
+        let opened = match LineSyntax::of(line.as_bytes()) {
+            LineSyntax::Json => docker(line).or_else(|| journal::entry(line)),
+            LineSyntax::Plain => cri(line).or_else(|| syslog(line, zone, now)),
+            LineSyntax::Logfmt => None,
+        };
+        opened.unwrap_or_else(|| Entry { text: line.to_owned(), ..Entry::default() })
+    }
+
+    /// 1 for a container's standard error, and 0 for everything else.
+    pub(super) fn lane(&self) -> usize {
+        usize::from(matches!(self.wrapper, Wrapper::Container { is_stderr: true, .. }))
+    }
+
+    /// True when a later line comes from the same process. A line without a wrapper may continue any.
+    pub(super) fn has_writer_of(&self, later: &Entry) -> bool {
+        matches!(later.wrapper, Wrapper::None)
+            || (&self.host, &self.program, &self.process) == (&later.host, &later.program, &later.process)
+    }
+
+    pub(super) fn write(&self, origin: &Origin, out: &mut RequestBuilder) {
+        let text = self.text.trim_end();
+        let is_document = LineSyntax::of(text.as_bytes()) == LineSyntax::Json
+            && matches!(self.wrapper, Wrapper::None | Wrapper::Container { .. });
+        let document = is_document.then(|| Document::read(text));
+        out.resource(|resource| {
+            match (origin.service_of(&self.program), &document) {
+                (None, Some(document)) => document.describe(origin.file_service(), resource),
+                (service, _) => {
+                    resource.text(SERVICE_NAME, service.unwrap_or(origin.file_service()));
+                    resource.text(HOST_NAME, &self.host);
+                }
+            }
+            origin.describe(resource);
+            match &self.wrapper {
+                Wrapper::Container { is_stderr, .. } => {
+                    resource.text("log.iostream", if *is_stderr { "stderr" } else { "stdout" })
+                }
+                Wrapper::Journal { object, .. } => journal::describe(object, resource),
+                Wrapper::None | Wrapper::Syslog { .. } => {}
+            }
+        });
+        if let Some(document) = document {
+            return document.write(self.time, out);
+        }
+        out.line((self.time, self.priority, text), |attributes| {
+            match &self.wrapper {
+                Wrapper::Syslog { fields } => fields.iter().for_each(|(key, value)| attributes.text(key, value)),
+                Wrapper::Journal { object, .. } => journal::write_fields(object, attributes),
+                Wrapper::None | Wrapper::Container { .. } => {}
+            }
+            syslog::write_process(&self.process, attributes);
+        });
+    }
+}
+
+/// Reads `2026-12-29T10:00:00.1Z stdout F text`.
+fn cri(line: &str) -> Option<Entry> {
+    let mut parts = line.splitn(4, ' ');
+    let (time, is_stderr) = (parts.next()?, is_stderr(parts.next()?)?);
+    let tag = parts.next().filter(|tag| matches!(*tag, "F" | "P"))?;
+    Some(Entry {
+        time: Some(Timestamp::parse_rfc3339(time)?),
+        text: parts.next().unwrap_or("").to_owned(),
+        wrapper: Wrapper::Container { is_stderr, is_partial: tag == "P" },
+        ..Entry::default()
+    })
+}
+
+/// Reads `{"log":"text\n","stream":"stdout","time":"…"}`. Without the line break, the next line continues the text.
+fn docker(line: &str) -> Option<Entry> {
+    let (mut log, mut stream, mut time) = (None, None, None);
+    json::members_while(line, &mut |key, value| {
+        *match key {
+            "log" => &mut log,
+            "stream" => &mut stream,
+            "time" => &mut time,
+            _ => return false,
+        } = json::string(value);
+        true
+    })?;
+    let text = json::unescaped(log?);
+    Some(Entry {
+        time: Timestamp::parse_rfc3339(time?),
+        wrapper: Wrapper::Container { is_stderr: is_stderr(stream?)?, is_partial: !text.ends_with('\n') },
+        text: text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text).to_owned(),
+        ..Entry::default()
+    })
+}
+
+fn is_stderr(stream: &str) -> Option<bool> {
+    matches!(stream, "stdout" | "stderr").then(|| stream == "stderr")
+}
+
+fn syslog(line: &str, zone: Zone, now: Timestamp) -> Option<Entry> {
+    let message = Some(Message::parse(line, now)).filter(|message| message.is_certain)?;
+    let mut fields = Vec::new();
+    message.each_field(&mut |key, value| fields.push((key.to_owned(), value.to_owned())));
+    Some(Entry {
+        text: syslog::unescaped(message.text).into_owned(),
+        time: message.time.map(|time| time.in_zone(zone)),
+        priority: message.severity(),
+        program: message.program.to_owned(),
+        process: message.process.to_owned(),
+        host: message.host.to_owned(),
+        wrapper: Wrapper::Syslog { fields },
+    })
+}

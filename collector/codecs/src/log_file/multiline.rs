@@ -1,0 +1,122 @@
+//! Decides whether a line continues the record before it.
+//!
+//! An indented or blank line always does. Any other needs a reason, so that the plain output of a program stays one record a line.
+//! A stack trace continues a warning or an error, which usually announces it. After any other line it is a record of its own.
+
+use crate::log_line::crash;
+
+/// The lines between the place of an error and its name in Node.js: the source, a marker and a blank line.
+const NODE_PREAMBLE_LINES: u8 = 4;
+
+/// Lines that only occur within a stack trace.
+const WITHIN: [&str; 7] = [
+    "Caused by: ",
+    "Stack trace:",
+    "stack backtrace:",
+    "note: run with",
+    "note: Some details",
+    "--- End of ",
+    "Node.js v",
+];
+const WITHIN_GO: [&str; 6] =
+    ["goroutine ", "created by ", "[signal ", "exit status ", "runtime stack:", "...additional"];
+const PYTHON_CHAINS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
+
+/// Where in a stack trace the last line of a record is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trace {
+    /// In none.
+    Outside {
+        /// The record begins with a time.
+        is_timed: bool,
+    },
+    /// After the name of an exception in a timed record. Its message may have further lines.
+    Message,
+    /// After the name of an exception, where only frames and causes follow.
+    Frames,
+    /// Before the line that names Python's exception.
+    PythonFrames,
+    /// Between the tracebacks of chained exceptions.
+    PythonChain,
+    Go,
+    /// Before the message of Rust's panic.
+    RustPanic,
+    NodePreamble {
+        lines_left: u8,
+    },
+}
+
+impl Trace {
+    /// The state after the first line of a record.
+    pub(super) fn of_first(line: &str, is_timed: bool) -> Trace {
+        match crash::uncaught(line, "") {
+            Some(_) if line.starts_with("thread '") && line.ends_with(':') => Trace::RustPanic,
+            Some(("panic" | "fatal error", _)) if !line.starts_with("thread '") => Trace::Go,
+            _ if crash::is_node_location(line) => Trace::NodePreamble { lines_left: NODE_PREAMBLE_LINES },
+            _ if crash::is_traceback(line) || crash::is_python_frame(line) => Trace::PythonFrames,
+            _ if crash::headline(line).is_some() => Trace::Frames,
+            _ => Trace::Outside { is_timed },
+        }
+    }
+
+    /// Tells whether a line without a time of its own belongs to the record. `is_problem` judges the record's level.
+    pub(super) fn is_continued_by(self, line: &str, is_problem: &mut dyn FnMut() -> bool) -> bool {
+        let starts_with_any = |starts: &[&str]| starts.iter().any(|start| line.starts_with(start));
+        if crash::is_traceback(line) && !line.starts_with("    ") {
+            return self == Trace::PythonChain || matches!(self, Trace::Outside { .. }) && is_problem();
+        }
+        if line.is_empty() || line.starts_with([' ', '\t']) || starts_with_any(&WITHIN) || matches!(line, "}" | "]") {
+            return true;
+        }
+        if crash::uncaught(line, "").is_some() {
+            return false;
+        }
+        let is_php_frame =
+            line.strip_prefix('#').is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()));
+        match self {
+            Trace::Outside { .. } => {
+                is_php_frame || is_go_start(line) || crash::headline(line).is_some() && is_problem()
+            }
+            Trace::Message | Trace::PythonFrames | Trace::RustPanic | Trace::NodePreamble { .. } => true,
+            Trace::Frames | Trace::PythonChain => is_php_frame || starts_with_any(&PYTHON_CHAINS),
+            Trace::Go => starts_with_any(&WITHIN_GO) || is_go_call(line),
+        }
+    }
+
+    /// The state after a line that continues the record.
+    pub(super) fn after(self, line: &str) -> Trace {
+        let is_indented = line.is_empty() || line.starts_with([' ', '\t']);
+        match self {
+            // An exception group ends with an indented rule.
+            Trace::PythonFrames if line.trim_start().starts_with("+--") => Trace::Frames,
+            _ if crash::is_traceback(line) && !line.starts_with("    ") || crash::is_python_frame(line) => {
+                Trace::PythonFrames
+            }
+            _ if PYTHON_CHAINS.iter().any(|start| line.starts_with(start)) => Trace::PythonChain,
+            _ if is_go_start(line) => Trace::Go,
+            Trace::Outside { .. } | Trace::Message | Trace::NodePreamble { .. } if crash::is_frame(line) => {
+                Trace::Frames
+            }
+            Trace::Outside { is_timed: true } if crash::headline(line).is_some() => Trace::Message,
+            Trace::Outside { is_timed: false } if crash::headline(line).is_some() => Trace::Frames,
+            Trace::NodePreamble { lines_left: 1 } | Trace::RustPanic => Trace::Frames,
+            Trace::NodePreamble { lines_left } => Trace::NodePreamble { lines_left: lines_left - 1 },
+            Trace::PythonFrames if !is_indented => Trace::Frames,
+            Trace::Outside { .. }
+            | Trace::Message
+            | Trace::Frames
+            | Trace::PythonFrames
+            | Trace::PythonChain
+            | Trace::Go => self,
+        }
+    }
+}
+
+fn is_go_start(line: &str) -> bool {
+    line.starts_with("goroutine ") && line.ends_with("]:")
+}
+
+/// True for `main.(*Cart).Pay(0xc000012345, {0x1, 0x2})`.
+fn is_go_call(line: &str) -> bool {
+    line.ends_with(')') && line.split_once('(').is_some_and(|(name, _)| !name.is_empty() && !name.contains(' '))
+}

@@ -1,0 +1,192 @@
+use super::*;
+use crate::tests::translated::{CRASHES, builder, logs, with_ids};
+use proptest::prelude::*;
+
+const SEOUL: Zone = Zone::Fixed(9 * 3600);
+
+fn read(path: &str, text: &str, step: usize) -> Vec<String> {
+    let (mut file, mut out) = (LogFile::new(Origin::new(path, None, Vec::new()), SEOUL, None, 0), builder());
+    with_ids(text).as_bytes().chunks(step).for_each(|piece| file.push(piece, &mut out));
+    file.finish(&mut out);
+    assert_eq!(file.written_offset(), with_ids(text).len() as u64);
+    logs(out).iter().map(|record| record.replace(&format!(" log.file.path={path}"), "")).collect()
+}
+
+#[track_caller]
+fn check(text: &str, want: &[&str]) {
+    assert_eq!(read("/var/log/shop.log", text, 7), want);
+}
+
+#[test]
+fn each_line_keeps_its_own_time() {
+    for (header, want) in [
+        ("2026-03-01 19:00:00,250 INFO", "2026-03-01T10:00:00.250Z"),
+        ("2026-03-01T10:00:00.25Z", "2026-03-01T10:00:00.250Z"),
+        ("2026-03-01 10:00:00.250 UTC [7] LOG: ", "2026-03-01T10:00:00.250Z"),
+        ("2026-03-01 19:00:00.250 KST [7] LOG: ", "2026-03-01T10:00:00.250Z"),
+        ("2026-03-01 07:00:00 -03 [7] LOG: ", "2026-03-01T10:00:00Z"),
+        ("2026/03/01 19:00:00 [error] 7#7:", "2026-03-01T10:00:00Z"),
+        ("[Sun Mar 01 19:00:00.25 2026] [core:error]", "2026-03-01T10:00:00.250Z"),
+        ("[2026-03-01 11:00:00 +0100] [7] [INFO]", "2026-03-01T10:00:00Z"),
+        ("I, [2026-03-01T19:00:00.25 #7]  INFO -- :", "2026-03-01T10:00:00.250Z"),
+        ("ERROR 2026-03-01 19:00:00", "2026-03-01T10:00:00Z"),
+        ("E0301 19:00:00.250000       1 main.go:7]", "2026-03-01T10:00:00.250Z"),
+        ("7:M 01 Mar 2026 19:00:00.250 *", "2026-03-01T10:00:00.250Z"),
+        ("01-Mar-2026 19:00:00.250 INFO [main]", "2026-03-01T10:00:00.250Z"),
+        ("Mar 01, 2026 7:00:00 PM a.Shop main", "2026-03-01T10:00:00Z"),
+        ("[Nest] 1  - 03/01/2026, 7:00:00 PM     LOG", "2026-03-01T10:00:00Z"),
+        ("[01/Mar/2026 19:00:00]", "2026-03-01T10:00:00Z"),
+        ("\x1b[2m2026-03-01T10:00:00Z\x1b[0m", "2026-03-01T10:00:00Z"),
+        ("ts=2026-03-01T10:00:00Z level=info", "2026-03-01T10:00:00Z"),
+        (r#"{"asctime":"2026-03-01 19:00:00,250"}"#, "2026-03-01T10:00:00.250Z"),
+        (r#"{"instant":{"epochSecond":1772359200}}"#, "2026-03-01T10:00:00Z"),
+    ] {
+        let records = read("/a.log", &format!("{header} done\n"), 100);
+        assert!(records.concat().starts_with(&format!("{want} ")), "{header}: {records:?}");
+    }
+}
+
+#[test]
+fn a_line_without_a_time_has_that_of_the_line_before() {
+    check(
+        "starting\r\n\n2027-01-15T07:00:00Z up\ntoken expires at 2030-01-01 10:00:00\nlast",
+        &[
+            "{shop} starting",
+            "07:00:00Z {shop} 2027-01-15T07:00:00Z up",
+            "07:00:00Z {shop} token expires at 2030-01-01 10:00:00",
+            "07:00:00Z {shop} last",
+        ],
+    );
+}
+
+#[test]
+fn an_access_log_has_fields() {
+    let line =
+        r#"10.0.0.7 - anna [01/Mar/2026:10:00:00 +0000] "GET /a?b=1 HTTP/1.1" 502 5 "-" "curl \"8\"" trace_id=TRACE"#;
+    let fields = r#"status:502 bytes:5 method=GET path=/a query=b=1 protocol=HTTP/1.1 remote_addr=10.0.0.7 remote_user=anna user_agent=curl \"8\""#;
+    assert_eq!(
+        read("/var/log/nginx/access.log.1", line, 9),
+        [format!("2026-03-01T10:00:00Z error {{nginx}} {line} {{{fields}}} TRACE")]
+    );
+    let line = r#"shop:443 2001:db8::1:10:20 - - [01/Mar/2026:10:00:00 +0000] "\x16\x03" 400 -"#;
+    check(
+        line,
+        &[&format!(
+            "2026-03-01T10:00:00Z warn {{shop}} {line} {{status:400 remote_addr=2001:db8::1:10:20 vhost=shop:443}}"
+        )],
+    );
+}
+
+#[test]
+fn a_crash_is_one_error_record_after_any_info_line() {
+    let infos = [r#"{"level":"info","msg":"served"}"#, "2027-01-15 16:59:00,123 INFO served", "listening"];
+    for ((crash, kind, message), info) in CRASHES.iter().flat_map(|crash| infos.map(|info| (crash, info))) {
+        let records = read("/a.log", &format!("{info}\n{crash}{info}\n"), 50);
+        // A syntax error of Python is indented from its start, and `listening` has no level to tell them apart.
+        if info == "listening" && *kind == "SyntaxError" {
+            continue;
+        }
+        let [before, record, after] = &records[..] else { panic!("{records:#?}") };
+        assert!(before.ends_with(info) && after.ends_with(info), "{records:#?}");
+        assert!(record.contains("error {a} ") || record.contains("fatal {a} "), "{record}");
+        assert!(record.contains(crash.trim()), "{record}");
+        assert!(record.contains(&format!("{{exception.type={kind} exception.message={message} stack of")), "{record}");
+    }
+}
+
+#[test]
+fn a_stack_trace_continues_the_error_that_announces_it() {
+    let python = "Traceback (most recent call last):\n  File \"a.py\", line 1, in a\nKeyError: 7";
+    let java =
+        "\norg.shop.Declined: no card\nfor order 7\n\tat a.B(B.java:1)\nCaused by: java.io.IOException\n\t... 3 more";
+    for (stack, kind) in [(python, "KeyError"), (java, "org.shop.Declined")] {
+        let records = read("/a.log", &format!("2027-01-15 16:59:00,123 ERROR failed\n{stack}\nprinted\n"), 50);
+        assert!(
+            records.len() == 2 && records.concat().contains(&format!("failed\n{stack} {{exception.type={kind} ")),
+            "{records:#?}"
+        );
+    }
+    assert_eq!(read("/a.log", "Error: one\nError: two\nValueError: three\n", 50).len(), 3);
+}
+
+#[test]
+fn the_lines_of_a_container_are_unwrapped_and_joined_by_stream() {
+    let text = "2027-01-15T07:00:00Z stderr F Traceback (most recent call last):\n\
+        2027-01-15T07:00:01Z stdout P {\"level\":\"warn\",\n\
+        2027-01-15T07:00:02Z stderr F   File \"a.py\", line 1\n\
+        2027-01-15T07:00:03Z stdout F \"msg\":\"a\"}\n\
+        2027-01-15T07:00:04Z stderr F KeyError: 7\n";
+    let records = read("/var/log/pods/prod_cart-7d9f8b6c5-x2x4z_uid/app/0.log", text, 30);
+    let pod = "cart k8s.namespace.name=prod k8s.pod.name=cart-7d9f8b6c5-x2x4z k8s.container.name=app k8s.deployment.name=cart";
+    assert_eq!(
+        records.first().unwrap(),
+        &format!(r#"07:00:01Z warn {{{pod} log.iostream=stdout}} {{"level":"warn","msg":"a"}}"#)
+    );
+    assert!(
+        records.len() == 2
+            && records.last().unwrap().ends_with("{exception.type=KeyError exception.message=7 stack of 3}")
+    );
+    check(
+        "{\"log\":\"WARN: sl\",\"stream\":\"stderr\",\"time\":\"2027-01-15T07:00:00Z\"}\n{\"log\":\"ow\\n\",\"stream\":\"stderr\",\"time\":\"2027-01-15T07:00:01Z\"}",
+        &["07:00:00Z warn {shop log.iostream=stderr} WARN: slow"],
+    );
+}
+
+#[test]
+fn a_syslog_file_names_the_service_of_each_line() {
+    check(
+        "Dec 31 19:00:00 web-1 sshd[7]: Accepted\n2027-01-15T16:00:00.250000+09:00 web-1 cron: ran\n2027-01-15T07:00:00Z Connection failed: refused",
+        &[
+            "2026-12-31T10:00:00Z {sshd host.name=web-1} Accepted {process.pid:7}",
+            "07:00:00.250Z {cron host.name=web-1} ran",
+            "07:00:00Z {shop} 2027-01-15T07:00:00Z Connection failed: refused",
+        ],
+    );
+}
+
+#[test]
+fn the_journal_is_read_with_its_odd_messages() {
+    let entry = |fields: &str| {
+        format!(r#"{{"__CURSOR":"s=1","__REALTIME_TIMESTAMP":"1799999940000001","_HOSTNAME":"h",{fields}}}"#)
+    };
+    let lines = [
+        entry(r#""MESSAGE":[111,107,13],"PRIORITY":"3","_SYSTEMD_UNIT":"cart.service","_PID":"7","TAG":["a","b"]"#),
+        entry(r#""MESSAGE":null,"PRIORITY":"6","SYSLOG_IDENTIFIER":"bank","Trace_Id":"TRACE""#),
+    ];
+    check(
+        &lines.join("\n"),
+        &[
+            "07:59:00.000001Z error {cart host.name=h _SYSTEMD_UNIT=cart.service} ok {TAG=a\nb process.pid:7}",
+            "07:59:00.000001Z info {bank host.name=h} (journalctl omitted this message; run it with --all) {trace_id=TRACE} TRACE",
+        ],
+    );
+    let crash = ["Traceback (most recent call last):", r#"  File \"a.py\", line 1"#, "KeyError: 7"];
+    let crash = crash.map(|line| entry(&format!(r#""PRIORITY":"6","_COMM":"python3","MESSAGE":"{line}""#))).join("\n");
+    let records = read("/a.json", &crash, 50);
+    assert!(records.len() == 1 && records.concat().contains(" error {python3 "), "{records:?}");
+}
+
+#[test]
+fn an_endless_line_is_cut_between_characters() {
+    let records = read("/a.log", &"가".repeat(LINE_BYTES_MAX / 2), 64 * 1024);
+    assert_eq!((records.len(), records.concat().matches('가').count()), (2, LINE_BYTES_MAX / 2));
+}
+
+proptest! {
+    /// A restart reads on from the written offset, and must neither lose nor repeat a record.
+    #[test]
+    fn reading_on_from_the_written_offset_gives_the_same_records(
+        lines in proptest::collection::vec(proptest::sample::select(&["ERROR: a", "  b", "", "c", "{\"d\":1}", "KeyError: 7"][..]), 0..12),
+        stop in any::<proptest::sample::Index>(),
+    ) {
+        let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+        let (mut file, mut out) = (LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, 0), builder());
+        file.push(text.as_bytes().get(..stop.index(text.len() + 1)).unwrap(), &mut out);
+        let offset = file.written_offset();
+        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, offset);
+        file.push(text.as_bytes().get(usize::try_from(offset).unwrap()..).unwrap(), &mut out);
+        file.finish(&mut out);
+        let records: Vec<String> = logs(out).iter().map(|record| record.replace(" log.file.path=/a.log", "")).collect();
+        prop_assert_eq!(records, read("/a.log", &text, 1_000));
+    }
+}

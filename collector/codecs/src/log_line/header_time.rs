@@ -1,0 +1,158 @@
+//! The time in the header of a plain line, in the forms that loggers, web servers and syslog write.
+//!
+//! The time of day is found first, and the date is read from the words before it. A date after a word of prose belongs to
+//! the message, and is not the line's time.
+//!
+//! Start at [`find`].
+
+use super::level;
+use super::plain::{has_colours, push_without_colours};
+use super::time::{month_of, scaled_fraction};
+use crate::limits::LINE_HEADER_BYTES_MAX;
+use basics::Timestamp;
+use chrono::{DateTime, Datelike, NaiveDate};
+use model::Zone;
+use std::time::Duration;
+
+/// A date without a year is at most this far ahead. Zones are a day apart, and clocks may be wrong.
+const AHEAD_MAX: Duration = Duration::from_secs(2 * 86_400);
+const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+/// The client, the identity and the user of an access log, after the name of a virtual host.
+const WORDS_BEFORE_MAX: usize = 4;
+
+/// A time as a line shows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct HeaderTime {
+    /// The date and time of day, read as UTC.
+    pub(crate) shown: Timestamp,
+    /// `None` when the line names no zone, or only its abbreviation.
+    pub(crate) zone: Option<Zone>,
+    /// The offsets of its first byte, and of the byte after its last.
+    pub(crate) bytes: (usize, usize),
+}
+
+impl HeaderTime {
+    /// The moment, given the zone of times that name none.
+    pub(crate) fn in_zone(self, zone: Zone) -> Timestamp {
+        self.zone.unwrap_or(zone).moment_of(self.shown)
+    }
+}
+
+/// Finds the time of a line. `now` gives the year to a date without one.
+pub(crate) fn find(line: &str, now: Timestamp) -> Option<HeaderTime> {
+    if has_colours(line) {
+        let mut plain = String::new();
+        push_without_colours(line, &mut plain);
+        return in_header(&plain, now);
+    }
+    in_header(line, now)
+}
+
+fn in_header(line: &str, now: Timestamp) -> Option<HeaderTime> {
+    let header = line.as_bytes().get(..LINE_HEADER_BYTES_MAX).unwrap_or(line.as_bytes());
+    // Any `:00:00` may be the end of `2026:10:00:00`, or part of an IPv6 address.
+    let is_clock = |at: &usize| {
+        matches!(
+            header.get(at - 1..),
+            Some([b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'6', b'0'..=b'9', ..])
+        )
+    };
+    memchr::memchr_iter(b':', header).filter(|at| *at > 0).filter(is_clock).find_map(|colon| around(line, colon, now))
+}
+
+/// Reads the time whose hour ends at `colon`.
+fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
+    let (before, after) = line.split_at_checked(colon)?;
+    let date_end = before.trim_end_matches(|digit: char| digit.is_ascii_digit());
+    let hour: u32 = before.get(date_end.len()..).filter(|hour| hour.len() <= 2)?.parse().ok()?;
+    let (minute, second) = (after.get(1..3)?.parse().ok()?, after.get(4..6)?.parse::<u32>().ok()?);
+    let mut rest = after.get(6..)?;
+    let fraction = rest.strip_prefix(['.', ',']).map_or("", leading_digits);
+    rest = rest.get(fraction.len() + usize::from(!fraction.is_empty())..)?;
+    let half = [(" AM", 0), (" PM", 12)].into_iter().find_map(|(name, hours)| Some((rest.strip_prefix(name)?, hours)));
+    let hour = half.map_or(hour, |(_, hours)| hour % 12 + hours);
+    rest = half.map_or(rest, |(rest, _)| rest);
+    let (zone, mut rest) = zone_in(rest).map_or((None, rest), |(zone, rest)| (Some(zone), rest));
+
+    let (start, year, month, day) = date_in(date_end.strip_suffix('T').unwrap_or(date_end), half.is_some())?;
+    is_header(line.get(..start)?).then_some(())?;
+    // Apache and `date` write the year last, after a weekday.
+    let has_weekday = WEEKDAYS.iter().any(|name| line.get(..start).is_some_and(|text| text.trim_end().ends_with(name)));
+    let last_year = rest.strip_prefix(' ').map(leading_digits).filter(|digits| has_weekday && digits.len() == 4);
+    rest = rest.get(last_year.map_or(0, |digits| digits.len() + 1)..)?;
+    let nanos = u32::try_from(scaled_fraction(fraction, 9)?).ok()?;
+    let in_year = |year| {
+        let time = NaiveDate::from_ymd_opt(year, month, day)?.and_hms_nano_opt(hour, minute, second.min(59), nanos)?;
+        time.and_utc().timestamp_nanos_opt().map(Timestamp)
+    };
+    let shown = match year.or_else(|| last_year?.parse().ok()) {
+        Some(year) => in_year(year)?,
+        None => {
+            let latest = now.saturating_add(AHEAD_MAX);
+            let year = DateTime::from_timestamp_nanos(latest.0).year();
+            // 29 February may be four years back.
+            (year - 4..=year).rev().filter_map(in_year).find(|time| *time <= latest)?
+        }
+    };
+    Some(HeaderTime { shown, zone, bytes: (start, line.len() - rest.len()) })
+}
+
+/// Reads the date that a text ends with: its offset, year, month and day.
+fn date_in(text: &str, is_american: bool) -> Option<(usize, Option<i32>, u32, u32)> {
+    let mut words = text.rsplit(['-', '/', '.', ' ', ',', ':', '[', '\t', '"', '<']).filter(|word| !word.is_empty());
+    let (last, second, third) = (words.next()?, words.next().unwrap_or(""), words.next().unwrap_or(""));
+    let offset = |word: &str| word.as_ptr().addr() - text.as_ptr().addr();
+    let small = |word: &str| word.parse::<u32>().ok().filter(|_| word.len() <= 2);
+    let year = |word: &str| word.parse::<i32>().ok().filter(|_| word.len() == 4);
+    let named = |word: &str| month_of(word.as_bytes()).map(u32::from);
+    // klog writes `E1229`.
+    if let (0, 5, Some(digits)) = (offset(last), last.len(), last.strip_prefix(['I', 'W', 'E', 'F'])) {
+        return Some((0, None, small(digits.get(..2)?)?, small(digits.get(2..)?)?));
+    }
+    let with_year = || {
+        let (year, month, day) = match (year(third), year(last)) {
+            (Some(year), _) => (year, small(second).or_else(|| named(second))?, small(last)?),
+            (None, Some(year)) if named(second).is_some() => (year, named(second)?, small(third)?),
+            (None, Some(year)) => (year, named(third).or(small(third).filter(|_| is_american))?, small(second)?),
+            (None, None) => return None,
+        };
+        Some((offset(third), Some(year), month, day))
+    };
+    with_year().or_else(|| named(second).zip(small(last)).map(|(month, day)| (offset(second), None, month, day)))
+}
+
+/// Reads `Z`, `+09:00`, ` +0900` or ` UTC`, and returns the text after it.
+fn zone_in(text: &str) -> Option<(Zone, &str)> {
+    if let Some(rest) = ["Z", " UTC", " GMT"].iter().find_map(|name| text.strip_prefix(name)) {
+        return Some((Zone::Utc, rest));
+    }
+    let text = text.strip_prefix(' ').unwrap_or(text);
+    let length = match text.as_bytes() {
+        [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', ..] => 6,
+        [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b'0'..=b'5', b'0'..=b'9', ..] => 5,
+        // PostgreSQL's form for a zone without an abbreviation.
+        [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b' ', ..] => 3,
+        _ => return None,
+    };
+    let (offset, rest) = text.split_at_checked(length)?;
+    Some((Zone::parse(offset)?, rest))
+}
+
+/// True for a text that may stand before the time of a line.
+fn is_header(before: &str) -> bool {
+    let is_prose = |word: &str| {
+        let name = word.trim_end_matches([':', ',']);
+        name.bytes().all(|byte| byte.is_ascii_alphabetic())
+            && name.bytes().any(|byte| byte.is_ascii_lowercase())
+            && !WEEKDAYS.contains(&name)
+            && level::of_text(name).is_none()
+    };
+    let mut words = before.trim_end_matches('[').split_ascii_whitespace();
+    !before.starts_with([' ', '\t'])
+        && words.clone().count() <= WORDS_BEFORE_MAX
+        && (before.ends_with(" [") && before.contains(" - ") || !words.any(is_prose))
+}
+
+fn leading_digits(text: &str) -> &str {
+    text.split(|next: char| !next.is_ascii_digit()).next().unwrap_or("")
+}

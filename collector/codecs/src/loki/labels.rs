@@ -1,0 +1,83 @@
+//! The labels of a stream, and the service and level that they name.
+
+use crate::log_line::is_level_key;
+use crate::translation::{RequestBuilder, SERVICE_NAME};
+use model::{Level, json};
+
+const SERVICE_LABEL: &str = "service_name";
+
+/// The labels that name a service, in the order of Loki's `discover_service_name`.
+const SERVICE_LABELS: [&str; 14] = [
+    SERVICE_LABEL,
+    SERVICE_NAME,
+    "service",
+    "app",
+    "application",
+    "app_name",
+    "name",
+    "app_kubernetes_io_name",
+    "container",
+    "container_name",
+    "k8s_container_name",
+    "component",
+    "workload",
+    "job",
+];
+
+/// Names and values.
+#[derive(Debug, Default)]
+pub(super) struct Labels(Vec<(String, String)>);
+
+impl Labels {
+    /// Reads `{app="shop", level="info"}`. Some clients leave quotes in a value unescaped, or numbers without quotes.
+    pub(super) fn parse(text: &str) -> Labels {
+        let mut labels = Labels::default();
+        let text = text.trim();
+        let mut rest = text.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')).unwrap_or(text);
+        while let Some((name, after)) = rest.split_once('=') {
+            let after = after.trim_start();
+            let (value, next) = quoted(after).unwrap_or_else(|| after.split_once(',').unwrap_or((after, "")));
+            labels.push(name.trim().trim_matches('"'), &json::unescaped(value));
+            rest = next;
+        }
+        labels
+    }
+
+    /// Adds a label. As in Loki, an empty value is the same as none.
+    pub(super) fn push(&mut self, name: &str, value: &str) {
+        if !name.is_empty() && !value.is_empty() {
+            self.0.push((name.to_owned(), value.to_owned()));
+        }
+    }
+
+    /// Makes the labels the resource of the following records, and returns the level that they name.
+    pub(super) fn begin_stream(&self, out: &mut RequestBuilder) -> &str {
+        let value = |wanted: &&str| self.0.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        // Clients write the labels of one stream in any order.
+        let mut sorted: Vec<_> =
+            self.0.iter().filter(|(name, _)| name != SERVICE_LABEL && name != SERVICE_NAME).collect();
+        sorted.sort_by_key(|(name, _)| name);
+        out.resource(|resource| {
+            resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(value).unwrap_or(""));
+            sorted.iter().for_each(|(name, value)| resource.text(name, value));
+        });
+        let level = self.0.iter().find(|(name, value)| is_level_key(name) && Level::parse(value).is_some());
+        level.map_or("", |(_, value)| value)
+    }
+}
+
+/// The text up to an unescaped quote that a comma or the end follows, and the text after the comma.
+fn quoted(text: &str) -> Option<(&str, &str)> {
+    let inner = text.strip_prefix('"')?;
+    let mut is_escaped = false;
+    for (at, byte) in inner.bytes().enumerate() {
+        if byte == b'"' && !is_escaped {
+            let rest = inner.get(at + 1..)?.trim_start();
+            if let Some(rest) = rest.strip_prefix(',').or(rest.is_empty().then_some("")) {
+                return Some((inner.get(..at)?, rest));
+            }
+        }
+        is_escaped = byte == b'\\' && !is_escaped;
+    }
+    Some((inner, ""))
+}

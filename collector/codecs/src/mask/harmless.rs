@@ -1,0 +1,166 @@
+//! Values that cannot be secrets, although their keys are among those of a preset. In doubt a value is not harmless.
+
+use super::numbers::{UUID_BYTES, is_uuid};
+use super::pairs::{Pair, ends_with_word};
+use super::values::{SCHEMES, begins_pair};
+use super::{head, run_end, tail};
+
+/// What programs write to say whether there is a secret.
+const FLAGS: [&str; 8] = ["true", "false", "yes", "no", "null", "nil", "none", "undefined"];
+
+/// Words that begin the reason of an error, and that no one would choose as a password.
+const REASONS: [&str; 58] = [
+    "already",
+    "bad",
+    "broken",
+    "canceled",
+    "cancelled",
+    "cannot",
+    "connect",
+    "connection",
+    "context",
+    "could",
+    "deadline",
+    "denied",
+    "dial",
+    "does",
+    "empty",
+    "eof",
+    "error",
+    "exceeded",
+    "expired",
+    "failed",
+    "file",
+    "forbidden",
+    "get",
+    "i/o",
+    "illegal",
+    "incorrect",
+    "insufficient",
+    "internal",
+    "invalid",
+    "is",
+    "malformed",
+    "mismatch",
+    "missing",
+    "must",
+    "network",
+    "not",
+    "open",
+    "operation",
+    "permission",
+    "post",
+    "read",
+    "refused",
+    "request",
+    "required",
+    "resource",
+    "revoked",
+    "rpc",
+    "secrets",
+    "signature",
+    "status",
+    "the",
+    "timed",
+    "timeout",
+    "too",
+    "unable",
+    "unauthorized",
+    "unexpected",
+    "unknown",
+];
+
+/// Keys whose values people choose, so that any word may be one.
+const CHOSEN: [&str; 14] = [
+    "password",
+    "passwords",
+    "password1",
+    "password2",
+    "confirm",
+    "confirmation",
+    "passwd",
+    "passphrase",
+    "passcode",
+    "pwd",
+    "pass",
+    "pw",
+    "secret",
+    "credentials",
+];
+
+/// The longest word that is taken for English. Generated tokens are longer, or have digits or capitals.
+const WORD_BYTES_MAX: usize = 12;
+/// The longest word in the name of a Kubernetes object that is not taken for a key.
+const NAME_WORD_BYTES_MAX: usize = 19;
+
+/// Where a value stands.
+#[derive(Clone, Copy)]
+pub(super) enum Place<'t> {
+    /// In an attribute or in JSON.
+    Field,
+    /// In a label or an attribute of a metric.
+    Label,
+    /// In a text, at this offset, after the separator of this pair.
+    Text { text: &'t [u8], pair: &'t Pair, start: usize },
+}
+
+/// Judges the value of a key. `path` ends with the key.
+pub(super) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
+    is_one_of(value, &FLAGS)
+        || is_working_directory(path, value)
+        || match place {
+            Place::Field => false,
+            Place::Label => path == b"secret" && is_object_name(value),
+            Place::Text { text, pair, start } => is_reason(text, pair, start),
+        }
+}
+
+fn is_one_of(word: &[u8], words: &[&str]) -> bool {
+    words.iter().any(|known| word.eq_ignore_ascii_case(known.as_bytes()))
+}
+
+/// True for the variables of a shell, as sudo logs them. ODBC has `PWD` too, but its value is no path.
+fn is_working_directory(path: &[u8], value: &[u8]) -> bool {
+    let key = path.rsplit(|byte| *byte == b'.').next().unwrap_or(path);
+    let top = value.strip_prefix(b"/").map(|rest| head(rest, run_end(rest, 0, |byte| byte != b'/')));
+    matches!(key, b"PWD" | b"OLDPWD")
+        && top.is_some_and(|top| top == b"Users" || top.iter().all(u8::is_ascii_lowercase))
+}
+
+/// True for a name such as `shop-tls`. kube-state-metrics and cert-manager name a Secret in the label `secret`.
+fn is_object_name(value: &[u8]) -> bool {
+    let is_word = |word: &[u8]| {
+        (1..=NAME_WORD_BYTES_MAX).contains(&word.len())
+            && word.iter().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
+    };
+    value.first().is_some_and(u8::is_ascii_lowercase)
+        && value.split(|byte| b"-./".contains(byte)).all(is_word)
+        && !value.windows(UUID_BYTES).any(is_uuid)
+}
+
+/// True for what follows the colon in `failed to refresh token: context deadline exceeded` or `POST /oauth/token: 503`.
+fn is_reason(text: &[u8], pair: &Pair, start: usize) -> bool {
+    // JSON and quoted values have more between key and value.
+    if text.get(pair.key.end..start) != Some(b": ") {
+        return false;
+    }
+    let (before, key) = (head(text, pair.key.start), text.get(pair.key.clone()).unwrap_or_default());
+    let end = run_end(text, start, |byte| !byte.is_ascii_whitespace() && !b",;)\"".contains(&byte));
+    let word = text.get(start..end).unwrap_or_default();
+    let has_more =
+        matches!(tail(text, end), [b' ', next, ..] if !next.is_ascii_whitespace()) && !begins_pair(text, end + 1);
+    let is_in_sentence = matches!(before, [.., last, b' '] if last.is_ascii_alphabetic());
+    if let [b'1'..=b'5', b'0'..=b'9', b'0'..=b'9'] = word {
+        return before.ends_with(b"/") || has_more && tail(text, end + 1).first().is_some_and(u8::is_ascii_uppercase);
+    }
+    // Go joins the causes of an error with colons, as in `oauth2: cannot fetch token`.
+    let is_cause = word.strip_suffix(b":").is_some_and(|name| {
+        name.len() <= WORD_BYTES_MAX && name.iter().all(|byte| byte.is_ascii_lowercase() || b"/.23509".contains(byte))
+    });
+    let is_english = (1..=WORD_BYTES_MAX).contains(&word.len())
+        && word.iter().all(u8::is_ascii_lowercase)
+        && !is_one_of(word, &SCHEMES);
+    let is_generated = key.is_ascii() && !CHOSEN.iter().any(|chosen| ends_with_word(key, chosen));
+    is_one_of(word.strip_suffix(b":").unwrap_or(word), &REASONS) && (has_more || is_in_sentence)
+        || is_in_sentence && has_more && (is_cause || is_english && is_generated)
+}

@@ -1,0 +1,125 @@
+//! Divides a stream into messages, which are counted (RFC 6587, 3.4.1), or end with a line break or a NUL.
+//!
+//! Senders leave line breaks in a message as they are. A message that begins with a priority therefore ends only at a line
+//! break that another message follows, or when the sender pauses.
+
+use crate::limits::LINE_BYTES_MAX;
+
+/// The longest start of a message: `524288 <191>`.
+const START_BYTES_MAX: usize = 12;
+
+/// The bytes of a stream that are not yet messages.
+#[derive(Debug, Default)]
+pub struct Framer {
+    buffer: Vec<u8>,
+    start: usize,
+    /// No message ends within this many bytes after `start`.
+    searched: usize,
+}
+
+/// What a text begins with.
+enum Start {
+    Counted {
+        prefix_bytes: usize,
+        bytes: usize,
+    },
+    Priority,
+    Other,
+    /// More bytes are needed to tell.
+    Unknown,
+}
+
+impl Framer {
+    /// Appends what was read.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.buffer.drain(..std::mem::take(&mut self.start));
+        self.buffer.extend_from_slice(bytes);
+    }
+
+    /// The bytes that are held.
+    pub fn pending(&self) -> &[u8] {
+        self.buffer.get(self.start..).unwrap_or_default()
+    }
+
+    /// Frees the memory that is not in use.
+    pub fn shrink(&mut self) {
+        self.push(&[]);
+        self.buffer.shrink_to_fit();
+    }
+
+    /// The next message that is known to be complete.
+    pub fn next_message(&mut self) -> Option<&[u8]> {
+        let (skipped, length) = match start_of(self.pending()) {
+            Start::Counted { prefix_bytes, bytes } => (prefix_bytes, bytes),
+            Start::Priority => (0, self.terminated_length(true)?),
+            Start::Other => (0, self.terminated_length(false)?),
+            Start::Unknown => return None,
+        };
+        self.take(skipped, length)
+    }
+
+    /// The last message, if the sender has paused after a line break.
+    pub fn after_pause(&mut self) -> Option<&[u8]> {
+        let pending = self.pending();
+        let is_counted = matches!(start_of(pending), Start::Counted { .. });
+        (pending.ends_with(b"\n") && !is_counted).then_some(())?;
+        self.take(0, pending.len())
+    }
+
+    /// All that is left when the stream has ended.
+    pub fn rest(&mut self) -> &[u8] {
+        let skipped = match start_of(self.pending()) {
+            Start::Counted { prefix_bytes, .. } => prefix_bytes,
+            Start::Priority | Start::Other | Start::Unknown => 0,
+        };
+        self.take(skipped, self.pending().len() - skipped).unwrap_or_default()
+    }
+
+    fn take(&mut self, skipped: usize, length: usize) -> Option<&[u8]> {
+        let message = self.buffer.get(self.start + skipped..)?.get(..length)?;
+        (self.start, self.searched) = (self.start + skipped + length, 0);
+        Some(message)
+    }
+
+    /// The length of the first message with its terminator, or of as much as a record may hold.
+    fn terminated_length(&mut self, may_have_lines: bool) -> Option<usize> {
+        let pending = self.buffer.get(self.start..)?;
+        let window = pending.get(..LINE_BYTES_MAX).unwrap_or(pending);
+        while let Some(found) = memchr::memchr2(b'\n', 0, window.get(self.searched..)?) {
+            let end = self.searched + found + 1;
+            if !may_have_lines || window.get(end - 1) == Some(&0) {
+                return Some(end);
+            }
+            match start_of(pending.get(end..)?) {
+                Start::Counted { .. } | Start::Priority => return Some(end),
+                Start::Other => self.searched = end,
+                Start::Unknown => {
+                    self.searched = end - 1;
+                    return None;
+                }
+            }
+        }
+        self.searched = window.len();
+        (window.len() == LINE_BYTES_MAX).then_some(LINE_BYTES_MAX)
+    }
+}
+
+fn start_of(text: &[u8]) -> Start {
+    let text = text.get(..START_BYTES_MAX).unwrap_or(text);
+    let (count, rest) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_digit()).count());
+    let priority = match (count, rest) {
+        ([], [b'<', rest @ ..]) | ([_, ..], [b' ', b'<', rest @ ..]) => rest,
+        (_, []) | ([_, ..], [b' ']) if text.len() < START_BYTES_MAX => return Start::Unknown,
+        _ => return Start::Other,
+    };
+    match priority.split_at(priority.iter().take_while(|byte| byte.is_ascii_digit()).count()) {
+        (digits, []) if digits.len() <= 3 && text.len() < START_BYTES_MAX => Start::Unknown,
+        ([_] | [_, _] | [_, _, _], [b'>', ..]) if count.is_empty() => Start::Priority,
+        ([_] | [_, _] | [_, _, _], [b'>', ..]) => {
+            let bytes = str::from_utf8(count).ok().and_then(|count| count.parse().ok());
+            let bytes = bytes.filter(|bytes| (1..=LINE_BYTES_MAX).contains(bytes));
+            bytes.map_or(Start::Other, |bytes| Start::Counted { prefix_bytes: count.len() + 1, bytes })
+        }
+        _ => Start::Other,
+    }
+}

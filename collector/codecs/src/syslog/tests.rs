@@ -1,0 +1,127 @@
+use super::*;
+use crate::limits::LINE_BYTES_MAX;
+use crate::tests::translated::{builder, logs, with_ids};
+use proptest::prelude::*;
+
+#[track_caller]
+fn check_in(zone: SenderZone, frame: &str, want: &str) {
+    let mut out = builder();
+    write(with_ids(frame).as_bytes(), "10.0.0.9", zone, &mut out);
+    let shown = logs(out).concat().replace("host.name=", "");
+    assert_eq!(shown.replace("syslog.facility=user ", "").replace(" {syslog.facility=user}", ""), want);
+}
+
+#[track_caller]
+fn check(frame: &str, want: &str) {
+    check_in(SenderZone::Detected(Zone::Utc), frame, want);
+}
+
+#[test]
+fn the_old_format_is_read_as_senders_write_it() {
+    check("<11>Jan 15 07:59:00 web-1 cart[7]: no card\n", "07:59:00Z error {cart web-1} no card {process.pid:7}");
+    check(
+        "<12>Jan  5 07:50:00 web-1 postfix/smtpd: [INFO] a",
+        "2027-01-05T07:50:00Z warn {postfix/smtpd web-1} [INFO] a",
+    );
+    check(
+        "<8>Dec 31 23:59:00 haproxy[17]: no server",
+        "2026-12-31T23:59:00Z fatal {haproxy 10.0.0.9} no server {process.pid:17}",
+    );
+    check("<11>Jan 15 07:59:00 web-1 cart[7] failed", "07:59:00Z error {cart web-1} failed {process.pid:7}");
+    check("<11>Jan 15 07:59:00 web-1 cart payment: declined", "07:59:00Z error {cart web-1} payment: declined");
+    check("<11>2027-01-15T16:59:00.25+09:00 web-1 cart: a", "07:59:00.250Z error {cart web-1} a");
+}
+
+#[test]
+fn without_a_header_the_whole_text_is_the_message() {
+    for text in ["payment failed for order 7", "2027-01-15 07:59:00,123 payment failed", "1 of 2 failed"] {
+        check(&format!("<11>{text}\0"), &format!("error {{syslog 10.0.0.9}} {text}"));
+    }
+    check("<999>no priority", "{syslog 10.0.0.9} <999>no priority");
+}
+
+#[test]
+fn the_new_format_keeps_its_structured_data() {
+    check(
+        "<11>1 2027-01-15T07:59:00.5Z web-1 cart 7 - -  text\n",
+        "07:59:00.500Z error {cart web-1} text {process.pid:7}",
+    );
+    check("<14>1 - - - - - -", "info {syslog 10.0.0.9} ");
+    let want = r#"error {a h} text {syslog.msgid=ID7 a@1.x=1 a@1.http.status=500 a@1.y=C:\new "b" ] flag=true}"#;
+    check(r#"<11>1 - h a - ID7 [a@1 x="1" http.status="500" y="C:\new \"b\" \]"][flag] text"#, want);
+    check(r#"<11>1 - h a - ID7 [a@1 x="1"][a@1.http status="500"][a@1 y="C:\\new \"b\" \]"][flag] text"#, want);
+    check(r#"<11>1 - h a - - [t@1 traceId="TRACE"] a"#, "error {a h} a {trace_id=TRACE} TRACE");
+    check("<11>1 - h a - - [not data at all] a", "error {a h} [not data at all] a");
+}
+
+#[test]
+fn a_line_outranks_the_priority_that_everything_gets() {
+    check(r#"<14>{"level":"error"}"#, r#"error {syslog 10.0.0.9} {"level":"error"}"#);
+    check(r#"<12>{"level":"error"}"#, r#"warn {syslog 10.0.0.9} {"level":"error"}"#);
+    let line = r#"10.0.0.7:5000 [15/Jan/2027:07:59:00.123] in web/<NOSRV> 0/-1/-1/-1/3 503 217 - - SC-- 1/1/0/0/0 0/0 "GET /a?b HTTP/1.1""#;
+    let fields = "status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \
+        frontend=in backend=web server=<NOSRV> termination_state=SC-- syslog.facility=local0";
+    check(&format!("<134>{line}"), &format!("error {{syslog 10.0.0.9}} {line} {{{fields}}}"));
+}
+
+#[test]
+fn the_line_breaks_of_rsyslog_are_restored() {
+    check(
+        "<11>failed#012java.io.IOException: full#012#011at a.B(B.java:1)",
+        "error {syslog 10.0.0.9} failed\njava.io.IOException: full\n\tat a.B(B.java:1) \
+         {exception.type=java.io.IOException exception.message=full stack of 2}",
+    );
+    check("<11>order #012 and ticket#0123", "error {syslog 10.0.0.9} order #012 and ticket#0123");
+}
+
+#[test]
+fn the_zone_of_a_sender_is_detected_unless_it_is_configured() {
+    for shown in ["Jan 15 16:59:30", "Jan 14 23:59:30", "Jan 15 13:29:30"] {
+        check(&format!("<11>{shown} h a: b"), "07:59:30Z error {a h} b");
+    }
+    check("<11>Jan 15 07:20:00 h a: late", "07:20:00Z error {a h} late");
+    check_in(SenderZone::Fixed(Zone::Fixed(9 * 3600)), "<11>Jan 15 15:59:30 h a: b", "06:59:30Z error {a h} b");
+}
+
+fn framed(stream: &[u8], step: usize) -> Vec<String> {
+    let (mut framer, mut messages) = (Framer::default(), Vec::new());
+    for piece in stream.chunks(step) {
+        framer.push(piece);
+        while let Some(message) = framer.next_message() {
+            messages.push(String::from_utf8_lossy(message).into_owned());
+        }
+    }
+    messages.extend(Some(String::from_utf8_lossy(framer.rest()).into_owned()).filter(|rest| !rest.is_empty()));
+    messages
+}
+
+#[test]
+fn the_three_framings_may_be_mixed_and_arrive_in_any_pieces() {
+    let stream = b"plain\n<11>a\n  second line\n12 <11>b\n<12>c\n<13>d\ne\0<14>f\n7 days\n<15>last";
+    let want = ["plain\n", "<11>a\n  second line\n", "<11>b\n<12>c\n", "<13>d\ne\0", "<14>f\n7 days\n", "<15>last"];
+    (1..=stream.len()).for_each(|step| assert_eq!(framed(stream, step), want, "in steps of {step}"));
+}
+
+#[test]
+fn a_pause_ends_a_line_but_not_half_a_message() {
+    for (stream, want) in [("<11>a\n", Some("<11>a\n")), ("<11>a", None), ("9 <11>a\n", None)] {
+        let mut framer = Framer::default();
+        framer.push(stream.as_bytes());
+        assert_eq!(framer.next_message(), None);
+        assert_eq!(framer.after_pause(), want.map(str::as_bytes));
+    }
+}
+
+#[test]
+fn an_endless_message_is_cut_into_records() {
+    let stream = format!("<11>{}\n<12>next\n", "x".repeat(LINE_BYTES_MAX));
+    let lengths: Vec<usize> = framed(stream.as_bytes(), 50_000).iter().map(String::len).collect();
+    assert_eq!(lengths, [LINE_BYTES_MAX, 5, 9]);
+}
+
+proptest! {
+    #[test]
+    fn pieces_do_not_change_the_messages(stream in "([<>\n\\x00 a]|[0-9]|<1>|4 <1>){0,40}", step in 1..9usize) {
+        prop_assert_eq!(framed(stream.as_bytes(), step), framed(stream.as_bytes(), 1_000));
+    }
+}

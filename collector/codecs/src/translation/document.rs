@@ -1,0 +1,135 @@
+//! A JSON object that is one record: a document for Elasticsearch, or a line of a file.
+//!
+//! The line of a logger becomes the body as it is, and [`crate::log_line`] reads its level, message and ids. A shipper's
+//! envelope is opened instead: its message is the body, as if it came from the file, and its other fields are attributes.
+
+use super::{Attributes, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
+use crate::limits::{LINE_NAME_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
+use crate::log_line::time::{self, Window};
+use basics::Timestamp;
+use model::{Zone, json};
+use std::borrow::Cow;
+
+/// What an object says about itself. Texts still have their escapes.
+#[derive(Debug, Default)]
+pub(crate) struct Document<'t> {
+    object: &'t str,
+    time: Ranked<'t>,
+    service: Ranked<'t>,
+    host: Ranked<'t>,
+    message: Option<&'t str>,
+    priority: &'t str,
+    is_envelope: bool,
+    /// It has Fluent Bit's metadata of a pod, which names the service.
+    has_pod: bool,
+    members: usize,
+}
+
+/// The value of the most preferred key so far.
+#[derive(Debug, Default)]
+struct Ranked<'t>(Option<(u8, &'t str)>);
+
+impl<'t> Ranked<'t> {
+    fn offer(&mut self, rank: u8, value: Option<&'t str>) {
+        let value = value.filter(|value| (1..=LINE_NAME_BYTES_MAX).contains(&value.len()));
+        if let Some(value) = value.filter(|_| self.0.is_none_or(|(best, _)| rank < best)) {
+            self.0 = Some((rank, value));
+        }
+    }
+
+    fn text(&self) -> Cow<'t, str> {
+        json::unescaped(self.0.map_or("", |(_, value)| value))
+    }
+}
+
+impl<'t> Document<'t> {
+    /// Reads an object. If it breaks off, the members before the break count.
+    pub(crate) fn read(object: &'t str) -> Document<'t> {
+        let mut document = Document { object, ..Document::default() };
+        let is_whole = json::members_while(object, &mut |key, value| {
+            document.note(key, value);
+            true
+        });
+        document.is_envelope &= is_whole.is_some() && document.members <= TRANSLATED_ATTRIBUTES_MAX;
+        document
+    }
+
+    /// Its time, given the zone of times that name none.
+    pub(crate) fn time(&self, zone: Zone) -> Option<Timestamp> {
+        time::of_text(self.time.0?.1, Window::any(zone)).and_then(Timestamp::from_unsigned_nanos)
+    }
+
+    /// Writes its service and host. `otherwise` is the service if it names none.
+    pub(crate) fn describe(&self, otherwise: &str, resource: &mut Attributes<'_, '_>) {
+        let service = self.service.text();
+        resource.text(SERVICE_NAME, if service.is_empty() && !self.has_pod { otherwise } else { &service });
+        resource.text(HOST_NAME, &self.host.text());
+    }
+
+    /// Appends its record.
+    pub(crate) fn write(&self, time: Option<Timestamp>, out: &mut RequestBuilder) {
+        let Some(message) = self.message.filter(|_| self.is_envelope) else {
+            return out.log(LogRecord { time, body: self.object.as_bytes(), ..LogRecord::default() }, |_| ());
+        };
+        let text = json::unescaped(message);
+        // rsyslog keeps the space after a tag, and escapes line breaks.
+        let text = match self.priority {
+            "" => Cow::Borrowed(&*text),
+            _ => crate::syslog::unescaped(text.strip_prefix(' ').unwrap_or(&text)),
+        };
+        out.line((time, self.priority, &text), |attributes| {
+            json::members(self.object, &mut |key, value| {
+                let is_taken = |taken: &str| json::string(value).is_some_and(|text| std::ptr::eq(text, taken));
+                let is_time = time.is_some() && self.time.0.is_some_and(|(_, taken)| is_taken(taken));
+                if !is_taken(message) && !is_time {
+                    attributes.json(&json::unescaped(key), value);
+                }
+            });
+        });
+    }
+
+    #[inline]
+    fn note(&mut self, key: &str, value: &'t str) {
+        self.members += 1;
+        let text = json::string(value);
+        match key {
+            "@timestamp" => self.time.offer(0, text.or(Some(value))),
+            "timestamp" | "time" | "timereported" | "ISODATE" | "@t" => self.time.offer(1, text.or(Some(value))),
+            "ts" => self.time.offer(2, text.or(Some(value))),
+            "service.name" | "service_name" | "serviceName" => self.service.offer(0, text),
+            "service" => self.service.offer(1, text.or_else(|| member(value, &["name"]))),
+            "app" | "application" | "appname" | "app-name" | "programname" | "PROGRAM" => self.service.offer(2, text),
+            // winston's metadata, and the fields that Filebeat adds.
+            "fields" => self.service.offer(3, member(value, &["service"]).or_else(|| member(value, &["app"]))),
+            "kubernetes" => {
+                self.has_pod = member(value, &["pod_name"]).is_some();
+                self.service
+                    .offer(4, member(value, &["labels", "app"]).or_else(|| member(value, &["container", "name"])));
+            }
+            "container" => self.service.offer(5, member(value, &["name"])),
+            "host.name" | "hostname" | "HOST" => self.host.offer(0, text),
+            // In an access log a text under `host` is the request's.
+            "host" => self.host.offer(1, member(value, &["name"])),
+            "fromhost" => {
+                self.host.offer(2, text);
+                self.is_envelope = true;
+            }
+            "FACILITY" => self.is_envelope = true,
+            "agent" => self.is_envelope |= member(value, &["ephemeral_id"]).is_some(),
+            "message" | "MESSAGE" => self.message = text,
+            "priority" | "PRIORITY" => self.priority = text.unwrap_or(""),
+            _ => {}
+        }
+    }
+}
+
+/// The string at a path within a value.
+fn member<'t>(value: &'t str, path: &[&str]) -> Option<&'t str> {
+    let Some((name, rest)) = path.split_first() else { return json::string(value) };
+    let mut found = None;
+    json::members_while(value, &mut |key, value| {
+        found = (key == *name).then_some(value);
+        found.is_none()
+    });
+    member(found?, rest)
+}

@@ -1,0 +1,134 @@
+//! Zipkin's spans of version 2, in JSON or protobuf, translated into OTLP.
+//!
+//! A field of the wrong type is left out. What is no span at all is passed on for validation to reject and count.
+//! A server span keeps the id that it shares with its client; readers of traces separate the two.
+//!
+//! Source: `zipkin2-api.yaml` and `zipkin.proto` of openzipkin/zipkin-api.
+
+mod json;
+mod protobuf;
+
+pub use json::from_json;
+pub use protobuf::from_protobuf;
+
+use crate::limits::RECORD_BYTES_MAX;
+use crate::otlp::schema::{span, span_event, span_status};
+use crate::protobuf::{MessageWriter, text};
+use crate::translation::{Attributes, RequestBuilder, SERVICE_NAME};
+use model::SpanKind;
+use std::borrow::Cow;
+
+const STATUS_OK: u64 = 1;
+const STATUS_ERROR: u64 = 2;
+
+/// Tags that are numbers in OpenTelemetry.
+const NUMBER_TAGS: [&[u8]; 3] = [b"http.status_code", b"http.response.status_code", b"rpc.grpc.status_code"];
+
+type Text<'a> = Cow<'a, [u8]>;
+
+/// A span as it was sent. Times are in microseconds, and 0 if unknown.
+#[derive(Debug, Default)]
+struct Span<'a> {
+    trace_id: Vec<u8>,
+    id: Vec<u8>,
+    parent_id: Vec<u8>,
+    kind: Option<SpanKind>,
+    name: Text<'a>,
+    timestamp: u64,
+    duration: u64,
+    local: Endpoint<'a>,
+    remote: Endpoint<'a>,
+    annotations: Vec<(u64, Text<'a>)>,
+    tags: Vec<(Text<'a>, Text<'a>)>,
+}
+
+#[derive(Debug, Default)]
+struct Endpoint<'a> {
+    service: Text<'a>,
+    address: String,
+    port: u16,
+}
+
+impl Span<'_> {
+    /// True when it has so many parts that validation rejects it, whatever else it has.
+    fn is_oversized(&self) -> bool {
+        (self.annotations.len() + self.tags.len()) as u64 * 8 > RECORD_BYTES_MAX
+    }
+
+    fn write(&self, out: &mut RequestBuilder) {
+        out.resource(|resource| resource.text(SERVICE_NAME, &text::lossy(&self.local.service)));
+        // Annotations that are reported after a span has ended come without its time.
+        let first_annotation = self.annotations.iter().map(|(time, _)| *time).min().unwrap_or(0);
+        let start = if self.timestamp == 0 { first_annotation } else { self.timestamp };
+        out.record(256, |out| {
+            out.bytes(span::TRACE_ID, &padded(&self.trace_id, 16));
+            out.bytes(span::SPAN_ID, &padded(&self.id, 8));
+            if self.parent_id.iter().any(|byte| *byte != 0) {
+                out.bytes(span::PARENT_SPAN_ID, &padded(&self.parent_id, 8));
+            }
+            out.bytes(span::NAME, &self.name);
+            out.varint(span::KIND, self.kind.unwrap_or(SpanKind::Internal) as u64);
+            out.fixed64(span::START_TIME_UNIX_NANO, start.saturating_mul(1_000));
+            out.fixed64(span::END_TIME_UNIX_NANO, start.saturating_add(self.duration).saturating_mul(1_000));
+            self.write_attributes(&mut Attributes::new(out, span::ATTRIBUTES));
+            for (time, name) in &self.annotations {
+                let event = out.begin_about(span::EVENTS, name.len() + 11);
+                out.fixed64(span_event::TIME_UNIX_NANO, time.saturating_mul(1_000));
+                out.bytes(span_event::NAME, name);
+                out.end_short(event);
+            }
+            self.write_status(out);
+        });
+    }
+
+    fn write_attributes(&self, out: &mut Attributes<'_, '_>) {
+        for (key, value) in &self.tags {
+            match text::checked(value).filter(|_| NUMBER_TAGS.contains(&&**key)).and_then(|text| text.parse().ok()) {
+                Some(number) => out.int(&text::lossy(key), number),
+                None => out.bytes(key, value),
+            }
+        }
+        if self.tag("peer.service").is_none() {
+            out.text("peer.service", &text::lossy(&self.remote.service));
+        }
+        let ends = [
+            (&self.local, "network.local.address", "network.local.port"),
+            (&self.remote, "network.peer.address", "network.peer.port"),
+        ];
+        for (endpoint, address, port) in ends {
+            out.text(address, &endpoint.address);
+            if endpoint.port != 0 {
+                out.int(port, i64::from(endpoint.port));
+            }
+        }
+    }
+
+    /// The tag `error` marks a failure, and its value is the message. OpenTelemetry's exporters add a tag of their own.
+    fn write_status(&self, out: &mut MessageWriter<'_>) {
+        let (code, message): (u64, &[u8]) = match (self.tag("error"), self.tag("otel.status_code")) {
+            (Some(b"true"), _) | (None, Some(b"ERROR")) => {
+                (STATUS_ERROR, self.tag("otel.status_description").unwrap_or(b""))
+            }
+            (Some(b"false") | None, Some(b"OK")) => (STATUS_OK, b""),
+            (Some(b"false") | None, _) => return,
+            (Some(message), _) => (STATUS_ERROR, message),
+        };
+        let status = out.begin_about(span::STATUS, message.len() + 4);
+        out.bytes(span_status::MESSAGE, message);
+        out.varint(span_status::CODE, code);
+        out.end_short(status);
+    }
+
+    fn tag(&self, wanted: &str) -> Option<&[u8]> {
+        self.tags.iter().find(|(key, _)| **key == *wanted.as_bytes()).map(|(_, value)| &**value)
+    }
+}
+
+/// An id with leading zeros. Trace ids may have 64 bits.
+fn padded(id: &[u8], bytes: usize) -> Vec<u8> {
+    let zeros = if id.is_empty() { 0 } else { bytes.saturating_sub(id.len()) };
+    std::iter::repeat_n(0, zeros).chain(id.iter().copied()).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,84 @@
+//! Reads a `zipkin.proto3.ListOfSpans`.
+
+use super::{Endpoint, Span, Text};
+use crate::CodecError;
+use crate::protobuf::{Fields, Malformed};
+use crate::remote_write::read_label;
+use crate::translation::RequestBuilder;
+use model::SpanKind;
+use std::net::{Ipv4Addr, Ipv6Addr};
+
+const SPANS: u32 = 1;
+/// In the order of their numbers, from 1.
+const KINDS: [SpanKind; 4] = [SpanKind::Client, SpanKind::Server, SpanKind::Producer, SpanKind::Consumer];
+
+/// Translates a request in protobuf.
+///
+/// # Errors
+/// When the body is not protobuf, or grows beyond the builder's limit.
+pub fn from_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
+    out.expect_bytes(body.len() + body.len() / 2);
+    let mut spans = Fields::new(body);
+    while let Some(field) = spans.next_numbered(SPANS)? {
+        match span(field.bytes()?) {
+            Ok(span) => span.write(out),
+            Err(_) => out.unreadable_record(),
+        }
+        out.check_size()?;
+    }
+    Ok(())
+}
+
+fn span(message: &[u8]) -> Result<Span<'_>, Malformed> {
+    let (mut fields, mut span) = (Fields::new(message), Span::default());
+    while let Some(field) = fields.next()? {
+        match field.number {
+            1 => span.trace_id = field.bytes()?.to_vec(),
+            2 => span.parent_id = field.bytes()?.to_vec(),
+            3 => span.id = field.bytes()?.to_vec(),
+            4 => span.kind = (1..).zip(KINDS).find(|(number, _)| Ok(*number) == field.varint()).map(|(_, kind)| kind),
+            5 => span.name = field.bytes()?.into(),
+            6 => span.timestamp = field.fixed64()?,
+            7 => span.duration = field.varint()?,
+            8 => span.local = endpoint(field.bytes()?)?,
+            9 => span.remote = endpoint(field.bytes()?)?,
+            10 if !span.is_oversized() => span.annotations.push(annotation(field.bytes()?)?),
+            11 if !span.is_oversized() => {
+                let (key, value) = read_label(field.bytes()?)?;
+                span.tags.push((key.into(), value.into()));
+            }
+            _ => {}
+        }
+    }
+    Ok(span)
+}
+
+fn endpoint(message: &[u8]) -> Result<Endpoint<'_>, Malformed> {
+    let (mut fields, mut endpoint) = (Fields::new(message), Endpoint::default());
+    while let Some(field) = fields.next()? {
+        match field.number {
+            1 => endpoint.service = field.bytes()?.into(),
+            2 | 3 if endpoint.address.is_empty() => endpoint.address = address(field.bytes()?).unwrap_or_default(),
+            4 => endpoint.port = field.varint()?.try_into().unwrap_or(0),
+            _ => {}
+        }
+    }
+    Ok(endpoint)
+}
+
+fn address(bytes: &[u8]) -> Option<String> {
+    let four = <[u8; 4]>::try_from(bytes).ok().map(|bytes| Ipv4Addr::from(bytes).to_string());
+    four.or_else(|| <[u8; 16]>::try_from(bytes).ok().map(|bytes| Ipv6Addr::from(bytes).to_string()))
+}
+
+fn annotation(message: &[u8]) -> Result<(u64, Text<'_>), Malformed> {
+    let (mut fields, mut annotation) = (Fields::new(message), (0, Text::default()));
+    while let Some(field) = fields.next()? {
+        match field.number {
+            1 => annotation.0 = field.fixed64()?,
+            2 => annotation.1 = field.bytes()?.into(),
+            _ => {}
+        }
+    }
+    Ok(annotation)
+}

@@ -1,0 +1,131 @@
+//! The part of Elasticsearch's API that shippers of logs use: `_bulk`, single documents, and their checks before they send.
+//!
+//! It is at the root of the ports for OTLP, and below [`PREFIX`] on all ports. Every response has `X-Elastic-Product`, without
+//! which the official clients raise an error.
+
+mod handshake;
+
+use crate::otlp_http::coding_of;
+use crate::receiver::{ReceiverState, ReplyBody};
+use crate::refused_requests::with_message;
+use crate::translated::{is_all_rejected, refused, reply, with_rejections};
+use bytes::Bytes;
+use codecs::elasticsearch::{self, Item};
+use http::header::ACCEPT;
+use http::{HeaderValue, Method, Request, Response, StatusCode};
+use http_body::Body;
+use percent_encoding::percent_decode_str;
+use pipeline::{Protocol, Receipt, Telemetry};
+use serde_json::json;
+use std::fmt::Display;
+
+const PREFIX: &str = "/elasticsearch";
+const WAY_IN: (Telemetry, Protocol) = (Telemetry::Logs, Protocol::Elasticsearch);
+const NO_DOCUMENT: &str = "only the actions index and create are supported, each with a document on the next line";
+
+/// What a path is for.
+enum Target<'p> {
+    Bulk { index: &'p str },
+    Document { index: &'p str },
+}
+
+/// True for a path below the prefix.
+pub(crate) fn has_prefix(path: &str) -> bool {
+    path.strip_prefix(PREFIX).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// True for a path to which documents are sent.
+pub(crate) fn is_of_documents(path: &str) -> bool {
+    target_of(path).is_some()
+}
+
+/// True for a request of an Elasticsearch client. A person who opens the root in a browser is not one.
+pub(crate) fn is_meant<B>(request: &Request<B>) -> bool {
+    let path = request.uri().path();
+    let is_browser = request.headers().get(ACCEPT).is_some_and(|types| types.as_bytes().starts_with(b"text/html"));
+    let is_root = path == "/" && matches!(*request.method(), Method::GET | Method::HEAD) && !is_browser;
+    is_root || has_prefix(path) || is_of_documents(path) || path.starts_with("/_")
+}
+
+/// Answers one request.
+pub(crate) async fn handle<B>(shared: &ReceiverState, request: Request<B>) -> Response<ReplyBody>
+where
+    B: Body<Data = Bytes> + Unpin,
+    B::Error: Display,
+{
+    let uri = request.uri().clone();
+    let path = if has_prefix(uri.path()) { uri.path().trim_start_matches(PREFIX) } else { uri.path() };
+    let is_write = matches!(*request.method(), Method::POST | Method::PUT);
+    let coding = coding_of(request.headers());
+    let decoded = |index| percent_decode_str(index).decode_utf8_lossy();
+    let answered = match target_of(path).filter(|_| is_write) {
+        None => return handshake::answer(request.method(), path),
+        Some(Target::Bulk { index }) => {
+            let translate = |body: &[u8], out: &mut _| elasticsearch::from_bulk(body, &decoded(index), out);
+            let outcome = shared.receive(request, WAY_IN, coding, translate).await;
+            outcome.map(|(items, receipt)| with_rejections(bulk_reply(&items, &receipt), &receipt))
+        }
+        Some(Target::Document { index }) => {
+            let translate = |body: &[u8], out: &mut _| elasticsearch::from_document(body, &decoded(index), out);
+            let outcome = shared.receive(request, WAY_IN, coding, translate).await;
+            outcome.map(|((), receipt)| with_rejections(document_reply(&decoded(index), &receipt), &receipt))
+        }
+    };
+    answered.unwrap_or_else(|error| refused(shared, &error, failure))
+}
+
+/// An error as Elasticsearch writes it.
+pub(crate) fn failure(status: StatusCode, message: &str) -> Response<ReplyBody> {
+    let kind = match status {
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => "security_exception",
+        StatusCode::SERVICE_UNAVAILABLE => "es_rejected_execution_exception",
+        _ => "illegal_argument_exception",
+    };
+    let cause = json!({ "type": kind, "reason": message });
+    let body =
+        json!({ "error": { "root_cause": [cause], "type": kind, "reason": message }, "status": status.as_u16() });
+    with_message(json_reply(status, body.to_string()), message)
+}
+
+fn target_of(path: &str) -> Option<Target<'_>> {
+    let names: Vec<&str> = path.trim_matches('/').splitn(4, '/').collect();
+    match names[..] {
+        ["_bulk"] => Some(Target::Bulk { index: "" }),
+        [index, "_bulk"] | [index, _, "_bulk"] => Some(Target::Bulk { index }),
+        // `events` is the type that rsyslog gives its documents by default.
+        [index, "_doc" | "events"] | [index, "_doc" | "_create", _] => Some(Target::Document { index }),
+        _ => None,
+    }
+}
+
+/// An item fails only if no document of its request is stored, or it has none.
+fn bulk_reply(items: &[Item], receipt: &Receipt) -> Response<ReplyBody> {
+    let failed =
+        |reason: &str| json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } });
+    let is_rejected = is_all_rejected(receipt);
+    let of_record = if is_rejected { failed(&receipt.message).to_string() } else { r#"{"status":201}"#.to_owned() };
+    let (of_other, has_errors) =
+        (failed(NO_DOCUMENT).to_string(), is_rejected || items.iter().any(|item| !item.is_record));
+    let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
+    for item in items {
+        body.extend(["{\"", item.action.name(), "\":", if item.is_record { &of_record } else { &of_other }, "},"]);
+    }
+    body.pop();
+    json_reply(StatusCode::OK, body + "]}")
+}
+
+fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {
+    if is_all_rejected(receipt) {
+        return failure(StatusCode::BAD_REQUEST, &receipt.message);
+    }
+    json_reply(
+        StatusCode::CREATED,
+        json!({ "_index": index, "_id": "", "_version": 1, "result": "created" }).to_string(),
+    )
+}
+
+fn json_reply(status: StatusCode, body: String) -> Response<ReplyBody> {
+    let mut reply = reply(status, "application/json", body.into());
+    reply.headers_mut().insert("x-elastic-product", HeaderValue::from_static("Elasticsearch"));
+    reply
+}

@@ -1,0 +1,268 @@
+//! What the protocols share whose requests are translated before they are admitted.
+//!
+//! Their clients do not retry as OTLP's do. Of eleven, none followed `Retry-After`, six gave up after 429 and four after 503, and
+//! three repeated a request after 400. Hence three rules:
+//! - a request waits out an overload or a quota, and is refused only then, with 503;
+//! - a request of which a part is stored gets a success response. Its rejected records are counted and listed instead;
+//! - an odd record is kept rather than refused.
+//!
+//! Start at [`ReceiverState::receive`].
+
+use crate::body::{self, BodyError, CountedBody, ReservedBody, off_the_loop};
+use crate::limits::{ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SENDER_WAIT, TRANSLATION_QUARTERS, TRANSLATION_SPARE_BYTES};
+use crate::otlp_http::content_length;
+use crate::receiver::{ReceiveError, Receiver, ReceiverState, ReplyBody};
+use crate::refused_requests::{with_message, with_reason};
+use basics::{ErrorClass, Reservation, TenantId};
+use bytes::Bytes;
+use codecs::CodecError;
+use codecs::inflate::Coding;
+use codecs::translation::RequestBuilder;
+use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WARNING};
+use http::{HeaderMap, Request, Response, StatusCode};
+use http_body::Body;
+use http_body_util::{BodyExt, Full};
+use pipeline::{Format, IngestError, Protocol, Receipt, RefuseReason, Submission, Telemetry};
+use service::{Caller, CollectError};
+use std::fmt::Display;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The reason of a request that is answered with success although some of its records are rejected.
+const REJECTED: &str = "rejected";
+
+/// Renders an error in a protocol's format.
+pub(crate) type Failure = fn(StatusCode, &str) -> Response<ReplyBody>;
+
+/// A request in OTLP or remote write, made by a translation or a scrape.
+pub(crate) struct Translated {
+    pub(crate) signal: Telemetry,
+    pub(crate) protocol: Protocol,
+    pub(crate) message: Bytes,
+    /// Covers the message while it waits.
+    pub(crate) reservation: Reservation,
+}
+
+/// Why a scrape was not stored.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", .0.message())]
+pub struct SubmitError(ReceiveError);
+
+impl Receiver {
+    /// Admits samples in the format of remote write 1.0 as a scrape of the caller's, and waits out an overload for up to
+    /// `within`. The reservation covers the message.
+    ///
+    /// # Errors
+    /// When none of the samples is stored.
+    pub async fn submit_scrape(
+        &self,
+        caller: &Caller,
+        (message, reservation): (Bytes, Reservation),
+        within: Duration,
+    ) -> Result<Receipt, SubmitError> {
+        let (caller, tenant) =
+            self.shared.sender_of(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
+        let request = Translated { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
+        self.shared.admit_within(&request, (&caller, tenant), within).await.map_err(SubmitError)
+    }
+}
+
+impl ReceiverState {
+    /// Reads, translates and admits a request. `coding` is `None` if the request has an unknown one.
+    pub(crate) async fn receive<B, T>(
+        &self,
+        mut request: Request<B>,
+        (signal, protocol): (Telemetry, Protocol),
+        coding: Option<Coding>,
+        translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
+    ) -> Result<(T, Receipt), ReceiveError>
+    where
+        B: Body<Data = Bytes> + Unpin,
+        B::Error: Display,
+    {
+        let (caller, tenant) = self.sender_of(signal, request.extensions_mut().remove::<Caller>()).await?;
+        let Some(coding) = coding else {
+            self.refuse(signal, tenant, RefuseReason::Unsupported);
+            return Err(ReceiveError::Coding);
+        };
+        let claimed_bytes = content_length(request.headers());
+        let mut unread = CountedBody::new(request.into_body());
+        let read = async {
+            let body = body::read(&mut unread, claimed_bytes, coding, &self.allowance(tenant)).await?;
+            self.translate((signal, protocol), tenant, body, translate).await
+        };
+        let (found, request) = read.await.map_err(|error| {
+            self.count_unread(signal, tenant, unread.read_bytes(), &error);
+            ReceiveError::Body(error)
+        })?;
+        Ok((found, self.admit_within(&request, (&caller, tenant), SENDER_WAIT).await?))
+    }
+
+    async fn translate<T>(
+        &self,
+        (signal, protocol): (Telemetry, Protocol),
+        tenant: TenantId,
+        ReservedBody { raw, plain, mut reservation }: ReservedBody,
+        translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
+    ) -> Result<(T, Translated), BodyError> {
+        drop(raw);
+        reservation.shrink_to(plain.len() as u64);
+        let limits = self.allowance(tenant).body;
+        let request_bytes_max = usize::try_from(limits.bytes_max).unwrap_or(usize::MAX);
+        for quarters in TRANSLATION_QUARTERS {
+            let bytes_max = (plain.len() / 4 * quarters + TRANSLATION_SPARE_BYTES).min(request_bytes_max);
+            // The records are copied once, when they are grouped by resource.
+            limits.grow(&mut reservation, (plain.len() + 2 * bytes_max) as u64).await?;
+            let mut out = RequestBuilder::new(self.ingest(signal).now(), bytes_max);
+            match off_the_loop(plain.len(), || translate(&plain, &mut out).map(|found| (found, out.finish()))) {
+                Ok((found, message)) => {
+                    reservation.shrink_to(message.len() as u64);
+                    return Ok((found, Translated { signal, protocol, message: message.into(), reservation }));
+                }
+                Err(CodecError::TooMuchMemory { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Err(limits.too_large().into())
+    }
+
+    /// Admits a request, and repeats that after retryable errors for up to `within`.
+    pub(crate) async fn admit_within(
+        &self,
+        request: &Translated,
+        sender: (&Caller, TenantId),
+        within: Duration,
+    ) -> Result<Receipt, ReceiveError> {
+        let (end, mut pause) = (Instant::now() + within, ATTEMPT_PAUSE_MIN);
+        loop {
+            let is_last_attempt = Instant::now() >= end;
+            match self.attempt(request, sender, is_last_attempt).await {
+                Err(error) if !is_last_attempt && error.class().is_retryable() => {
+                    let wait = match error {
+                        ReceiveError::Ingest(IngestError::Quota(over)) => over.wait().max(ATTEMPT_PAUSE_MIN),
+                        // A listener that stops waits for its requests.
+                        ReceiveError::Ingest(IngestError::Stopping) => {
+                            return self.attempt(request, sender, true).await;
+                        }
+                        _ => pause,
+                    };
+                    tokio::time::sleep_until(end.min(Instant::now() + wait)).await;
+                    pause = ATTEMPT_PAUSE_MAX.min(2 * pause);
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    /// Admits a request once. Only the last attempt counts a retryable error as a refusal.
+    pub(crate) async fn attempt(
+        &self,
+        Translated { signal, protocol, message, reservation }: &Translated,
+        (caller, tenant): (&Caller, TenantId),
+        is_last_attempt: bool,
+    ) -> Result<Receipt, ReceiveError> {
+        // Every series of a scrape repeats the labels of its target, which would fill the write-ahead log.
+        let (format, coding) = match signal {
+            Telemetry::Metrics => (Format::RemoteWrite, Coding::Snappy),
+            Telemetry::Logs | Telemetry::Spans => (Format::Protobuf, Coding::Identity),
+        };
+        let packed = off_the_loop(message.len(), || codecs::deflate::deflate(coding, message)).map(Bytes::from);
+        // Admission keeps a reservation of its own until the records are stored, or drops it with an error.
+        let budget = self.allowance(tenant).body.budget;
+        let bytes = reservation.bytes() + packed.as_ref().map_or(0, Bytes::len) as u64;
+        let Some(reservation) = budget.try_reserve(bytes) else {
+            let error = BodyError::Collect(CollectError::Memory { limit_bytes: budget.limit_bytes() });
+            if is_last_attempt {
+                self.count_unread(*signal, tenant, bytes, &error);
+            }
+            return Err(ReceiveError::Body(error));
+        };
+        let body =
+            ReservedBody { raw: vec![packed.unwrap_or_else(|| message.clone())], plain: message.clone(), reservation };
+        let submission = Submission { protocol: *protocol, is_last_attempt };
+        self.admit_as(submission, *signal, (caller, tenant), (format, coding), body).await
+    }
+}
+
+/// True when the request had records, and none of them is stored.
+pub(crate) fn is_all_rejected(receipt: &Receipt) -> bool {
+    receipt.rejected > 0 && receipt.rejected >= receipt.received
+}
+
+/// Answers in plain text, as Loki and Zipkin do.
+pub(crate) fn text_outcome(
+    shared: &ReceiverState,
+    outcome: Result<((), Receipt), ReceiveError>,
+    success: StatusCode,
+) -> Response<ReplyBody> {
+    match outcome {
+        Ok(((), receipt)) if is_all_rejected(&receipt) => {
+            with_rejections(text_failure(StatusCode::BAD_REQUEST, &receipt.message), &receipt)
+        }
+        Ok(((), receipt)) => with_rejections(empty_reply(success), &receipt),
+        Err(error) => refused(shared, &error, text_failure),
+    }
+}
+
+/// Tells the sender about rejected records in a header, and lists the request for operators.
+pub(crate) fn with_rejections(mut reply: Response<ReplyBody>, receipt: &Receipt) -> Response<ReplyBody> {
+    if receipt.rejected == 0 {
+        return reply;
+    }
+    if let Ok(warning) = HeaderValue::from_str(&format!("299 outrigger {:?}", receipt.message)) {
+        reply.headers_mut().insert(WARNING, warning);
+    }
+    // The counts and ordinals would give each request a line of its own.
+    let reason = receipt.message.split_once("rejected: ").map_or(&*receipt.message, |(_, reason)| reason);
+    let message = format!("records were rejected: {}", reason.split(" (record ").next().unwrap_or(reason));
+    with_reason(with_message(reply, &message), REJECTED)
+}
+
+/// The table from error class to status, also for remote write. An exceeded quota is 503, because senders drop a request that is
+/// answered with 429.
+pub(crate) fn refused(shared: &ReceiverState, error: &ReceiveError, failure: Failure) -> Response<ReplyBody> {
+    let class = error.class();
+    let status = match class {
+        ErrorClass::Invalid if matches!(error, ReceiveError::Coding) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
+        ErrorClass::Invalid => StatusCode::BAD_REQUEST,
+        ErrorClass::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
+        ErrorClass::Forbidden => StatusCode::FORBIDDEN,
+        ErrorClass::NotFound => StatusCode::NOT_FOUND,
+        ErrorClass::Quota | ErrorClass::Overloaded | ErrorClass::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+        ErrorClass::Corrupt | ErrorClass::Internal => StatusCode::INTERNAL_SERVER_ERROR,
+    };
+    let mut reply = failure(status, &error.message());
+    if class.is_retryable() {
+        reply.headers_mut().insert(RETRY_AFTER, HeaderValue::from(error.retry_seconds(&shared.hints)));
+    }
+    with_reason(reply, error.reason())
+}
+
+/// Senders print the first line of a response into their logs.
+pub(crate) fn text_failure(status: StatusCode, message: &str) -> Response<ReplyBody> {
+    with_message(reply(status, "text/plain; charset=utf-8", format!("{message}\n").into()), message)
+}
+
+pub(crate) fn only_post(message: &str) -> Response<ReplyBody> {
+    let mut reply = text_failure(StatusCode::METHOD_NOT_ALLOWED, message);
+    reply.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
+    reply
+}
+
+pub(crate) fn empty_reply(status: StatusCode) -> Response<ReplyBody> {
+    let mut reply = Response::new(Full::default().boxed_unsync());
+    *reply.status_mut() = status;
+    reply
+}
+
+pub(crate) fn reply(status: StatusCode, content_type: &'static str, body: Bytes) -> Response<ReplyBody> {
+    let mut reply = empty_reply(status).map(|_| Full::new(body).boxed_unsync());
+    reply.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
+    reply
+}
+
+/// The media type of a request, in lower case; empty if it names none.
+pub(crate) fn media_type(headers: &HeaderMap) -> String {
+    let value = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+    value.split(';').next().unwrap_or("").trim().to_ascii_lowercase()
+}

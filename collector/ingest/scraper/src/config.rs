@@ -1,0 +1,334 @@
+//! Reads the scrape jobs of Prometheus configuration files.
+//!
+//! The other sections of such a file belong to other settings of the collector, and are not used. Within a job, a key that is not
+//! supported is an error that names it.
+//!
+//! Start at [`load`].
+
+mod http;
+
+pub(crate) use self::http::{Credential, HttpSettings, TlsSettings};
+
+use crate::Labels;
+use crate::limits::{FILE_BYTES_MAX, FILE_DEPTH_MAX, INTERVAL_MIN, PAGE_BYTES_MAX};
+use crate::relabel::Rule;
+use basics::quantity;
+use regex::Regex;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use yaml::{LocatedError, Node, YamlError};
+
+const SECTIONS: [&str; 11] = [
+    "global",
+    "scrape_configs",
+    "scrape_config_files",
+    "rule_files",
+    "alerting",
+    "remote_write",
+    "remote_read",
+    "storage",
+    "tracing",
+    "otlp",
+    "runtime",
+];
+/// The keys of a job whose defaults are in `global`.
+const INHERITED: [&str; 7] = [
+    "scrape_interval",
+    "scrape_timeout",
+    "body_size_limit",
+    "sample_limit",
+    "label_limit",
+    "label_name_length_limit",
+    "label_value_length_limit",
+];
+const OWN: [&str; 10] = [
+    "job_name",
+    "metrics_path",
+    "scheme",
+    "params",
+    "honor_labels",
+    "honor_timestamps",
+    "static_configs",
+    "file_sd_configs",
+    "relabel_configs",
+    "metric_relabel_configs",
+];
+/// They choose how the same samples are transferred.
+const WITHOUT_EFFECT: [&str; 3] = ["scrape_protocols", "fallback_scrape_protocol", "enable_http2"];
+
+/// The jobs of all files.
+#[derive(Debug, Default)]
+pub struct Jobs {
+    pub(crate) jobs: Vec<Job>,
+    /// The patterns of `scrape_config_files`.
+    pub(crate) included: Vec<PathBuf>,
+}
+
+/// A job, and where its targets are.
+#[derive(Debug)]
+pub(crate) struct Job {
+    pub(crate) settings: Arc<JobSettings>,
+    pub(crate) groups: Vec<Group>,
+    /// The patterns of its files of targets.
+    pub(crate) files: Vec<PathBuf>,
+}
+
+/// How the targets of a job are scraped.
+#[derive(Debug, PartialEq)]
+pub(crate) struct JobSettings {
+    pub(crate) name: String,
+    pub(crate) interval: Duration,
+    pub(crate) timeout: Duration,
+    pub(crate) scheme: String,
+    pub(crate) path: String,
+    pub(crate) params: Vec<(String, Vec<String>)>,
+    pub(crate) honors_labels: bool,
+    pub(crate) honors_timestamps: bool,
+    pub(crate) target_rules: Vec<Rule>,
+    pub(crate) metric_rules: Vec<Rule>,
+    pub(crate) limits: PageLimits,
+    pub(crate) http: HttpSettings,
+}
+
+/// A page beyond one of these fails its scrape.
+#[derive(Debug, PartialEq)]
+pub(crate) struct PageLimits {
+    pub(crate) bytes: u64,
+    pub(crate) samples: usize,
+    pub(crate) labels: usize,
+    pub(crate) name_bytes: usize,
+    pub(crate) value_bytes: usize,
+}
+
+/// Addresses that share labels.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Group {
+    pub(crate) addresses: Vec<String>,
+    pub(crate) labels: Labels,
+}
+
+/// Reads configuration files. Paths in a file are relative to its folder.
+///
+/// # Errors
+/// The first error of each job, with its file and line.
+pub fn load(files: &[PathBuf]) -> Result<Jobs, Vec<String>> {
+    let (mut all, mut errors) = (Jobs::default(), Vec::new());
+    for path in files {
+        match read(path).and_then(|root| included_by(&root, path).map_err(|error| shown(path, &error))) {
+            Err(error) => errors.push(error),
+            Ok((root, patterns)) => {
+                all.add(&root, root.get("global"), path, &mut errors);
+                for other in patterns.iter().flat_map(|pattern| matching(pattern)) {
+                    match read(&other) {
+                        Ok(included) => all.add(&included, root.get("global"), &other, &mut errors),
+                        Err(error) => errors.push(error),
+                    }
+                }
+                all.included.extend(patterns);
+            }
+        }
+    }
+    if errors.is_empty() { Ok(all) } else { Err(errors) }
+}
+
+/// Reads a file of `file_sd_configs`, in JSON or YAML.
+pub(crate) fn load_groups(path: &Path) -> Result<Vec<Group>, String> {
+    let groups = read(path)?.list().and_then(|groups| groups.iter().map(group).collect());
+    groups.map_err(|error| shown(path, &error))
+}
+
+/// The files that a path names, whose last part may have `*`.
+pub(crate) fn matching(pattern: &Path) -> Vec<PathBuf> {
+    let name = pattern.file_name().unwrap_or_default().to_string_lossy();
+    let Some(regex) =
+        Regex::new(&format!("^{}$", regex::escape(&name).replace(r"\*", ".*"))).ok().filter(|_| name.contains('*'))
+    else {
+        return pattern.exists().then(|| pattern.to_owned()).into_iter().collect();
+    };
+    let folder = pattern.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut paths: Vec<_> = entries
+        .filter(|entry| regex.is_match(&entry.file_name().to_string_lossy()))
+        .map(|entry| entry.path())
+        .collect();
+    paths.sort();
+    paths
+}
+
+impl Jobs {
+    fn add(&mut self, root: &Node, global: Option<&Node>, path: &Path, errors: &mut Vec<String>) {
+        let nodes = root.allow_keys(&SECTIONS).and_then(|()| root.list_of("scrape_configs"));
+        for node in nodes.inspect_err(|error| errors.push(shown(path, error))).unwrap_or_default() {
+            match job(node, global, folder_of(path)) {
+                Ok(job) if self.jobs.iter().any(|other| other.settings.name == job.settings.name) => {
+                    errors
+                        .push(shown(path, &node.error(format!("there is another job named {:?}", job.settings.name))));
+                }
+                Ok(job) => self.jobs.push(job),
+                Err(error) => errors.push(shown(path, &error)),
+            }
+        }
+    }
+}
+
+fn read(path: &Path) -> Result<Node, String> {
+    let mut text = String::new();
+    let read =
+        std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text));
+    if read.map_err(|error| format!("cannot read {}: {error}", path.display()))? > FILE_BYTES_MAX {
+        return Err(format!("{} is larger than {FILE_BYTES_MAX} bytes; split it", path.display()));
+    }
+    parse(&text).map_err(|error| shown(path, &error))
+}
+
+fn parse(text: &str) -> Result<Node, LocatedError> {
+    let settings = yaml::Settings {
+        expands_aliases: true,
+        bytes_max: FILE_BYTES_MAX,
+        values_max: FILE_BYTES_MAX,
+        depth_max: FILE_DEPTH_MAX,
+    };
+    let documents = yaml::documents(text, settings)
+        .map_err(|(YamlError::Syntax(error) | YamlError::Expansion(error) | YamlError::TooLarge(error))| error)?;
+    documents.into_iter().next().map_or_else(|| parse("~"), |first| Ok(first.root))
+}
+
+fn included_by(root: &Node, path: &Path) -> Result<(Node, Vec<PathBuf>), LocatedError> {
+    Ok((
+        root.clone(),
+        texts(root.list_of("scrape_config_files")?)?.iter().map(|file| folder_of(path).join(file)).collect(),
+    ))
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new(""))
+}
+
+fn shown(path: &Path, error: &LocatedError) -> String {
+    format!("{}:{}:{}: {}", path.display(), error.line, error.column, error.message)
+}
+
+fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, LocatedError> {
+    check_keys(node)?;
+    let mut files = Vec::new();
+    for discovery in node.list_of("file_sd_configs")? {
+        discovery.allow_keys(&["files", "refresh_interval"])?;
+        files.extend(texts(discovery.list_of("files")?)?.iter().map(|file| folder.join(file)));
+    }
+    let groups = node.list_of("static_configs")?.iter().map(group).collect::<Result<Vec<_>, _>>()?;
+    let settings = settings(node, global, folder)?;
+    // Rules may turn anything into an address, as they do for the blackbox exporter.
+    let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
+    if let Some(address) = addresses.find(|address| address.contains('/')) {
+        return Err(
+            node.error(format!("the target {address:?} must be HOST:PORT; set scheme and metrics_path for the rest"))
+        );
+    }
+    Ok(Job { settings: Arc::new(settings), groups, files })
+}
+
+fn check_keys(job: &Node) -> Result<(), LocatedError> {
+    for (key, _) in job.entries()? {
+        let name = key.text()?;
+        if [&OWN[..], &INHERITED, &WITHOUT_EFFECT, &http::KEYS].iter().any(|keys| keys.contains(&name)) {
+            continue;
+        }
+        return Err(key.error(match name.ends_with("_sd_configs") {
+            true => format!(
+                "{name} is not supported; use static_configs or file_sd_configs, or let a Prometheus agent discover these \
+                 targets and send their samples by remote write"
+            ),
+            false => format!("{name} is not supported in a scrape job"),
+        }));
+    }
+    Ok(())
+}
+
+fn settings(node: &Node, global: Option<&Node>, folder: &Path) -> Result<JobSettings, LocatedError> {
+    let inherited = |key: &str| node.get(key).or_else(|| global?.get(key));
+    let duration = |key: &str| {
+        inherited(key).map(|node| duration_of(node.text()?).map_err(|problem| node.error(problem))).transpose()
+    };
+    let count = |key: &str| {
+        let count = inherited(key).map(|node| node.text()?.parse().map_err(|_| node.error("expected a whole number")));
+        Ok(count.transpose()?.filter(|count| *count > 0).unwrap_or(usize::MAX))
+    };
+    let rules = |key: &str| node.list_of(key)?.iter().map(Rule::parse).collect::<Result<Vec<_>, _>>();
+    let text_or = |key: &str, default: &str| node.get(key).map_or(Ok(default), Node::text).map(str::to_owned);
+
+    let name = Some(text_or("job_name", "")?)
+        .filter(|name| !name.is_empty())
+        .ok_or_else(|| node.error("the job has no job_name"))?;
+    let interval = duration("scrape_interval")?.unwrap_or(Duration::from_secs(60));
+    let timeout = duration("scrape_timeout")?.unwrap_or(Duration::from_secs(10));
+    if let Some(own) = node.get("scrape_timeout").filter(|_| timeout > interval) {
+        return Err(own.error("scrape_timeout must not be longer than scrape_interval"));
+    }
+    let scheme = Some(text_or("scheme", "http")?).filter(|scheme| matches!(scheme.as_str(), "http" | "https"));
+    let params = node.map_of("params")?.into_iter().map(|(name, values)| Ok((name.to_owned(), texts(values.list()?)?)));
+    Ok(JobSettings {
+        name,
+        interval,
+        timeout: timeout.min(interval),
+        scheme: scheme.ok_or_else(|| node.error("scheme must be http or https"))?,
+        path: text_or("metrics_path", "/metrics")?,
+        params: params.collect::<Result<_, _>>()?,
+        honors_labels: flag(node, "honor_labels", false)?,
+        honors_timestamps: flag(node, "honor_timestamps", true)?,
+        target_rules: rules("relabel_configs")?,
+        metric_rules: rules("metric_relabel_configs")?,
+        limits: PageLimits {
+            bytes: inherited("body_size_limit")
+                .map(bytes_of)
+                .transpose()?
+                .filter(|bytes| *bytes > 0)
+                .unwrap_or(u64::MAX)
+                .min(PAGE_BYTES_MAX),
+            samples: count("sample_limit")?,
+            labels: count("label_limit")?,
+            name_bytes: count("label_name_length_limit")?,
+            value_bytes: count("label_value_length_limit")?,
+        },
+        http: HttpSettings::parse(node, folder)?,
+    })
+}
+
+fn group(node: &Node) -> Result<Group, LocatedError> {
+    node.allow_keys(&["targets", "labels"])?;
+    let labels =
+        node.map_of("labels")?.into_iter().map(|(name, value)| Ok((name.to_owned(), value.text()?.to_owned())));
+    Ok(Group { addresses: texts(node.list_of("targets")?)?, labels: labels.collect::<Result<_, _>>()? })
+}
+
+/// Reads an interval or a timeout.
+pub(crate) fn duration_of(text: &str) -> Result<Duration, String> {
+    let duration = quantity::parse_strict_duration(text).ok().filter(|duration| *duration >= INTERVAL_MIN);
+    duration.ok_or_else(|| format!("{text:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m"))
+}
+
+/// In Prometheus, `MB` is 1,048,576 bytes too.
+fn bytes_of(node: &Node) -> Result<u64, LocatedError> {
+    let text = node.text()?;
+    let (number, unit) = text.split_at(text.find(|next: char| !next.is_ascii_digit()).unwrap_or(text.len()));
+    let power = ["", "K", "M", "G"].iter().position(|name| *name == unit.trim_end_matches('B').trim_end_matches('i'));
+    let bytes = power.zip(number.parse::<u64>().ok()).and_then(|(power, number)| number.checked_mul(1 << (10 * power)));
+    bytes.ok_or_else(|| node.error("expected a size such as 100MB"))
+}
+
+fn flag(node: &Node, key: &str, default: bool) -> Result<bool, LocatedError> {
+    let Some(value) = node.get(key) else { return Ok(default) };
+    match value.text()?.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" => Ok(true),
+        "false" | "no" | "off" => Ok(false),
+        _ => Err(value.error("expected true or false")),
+    }
+}
+
+fn texts(nodes: &[Node]) -> Result<Vec<String>, LocatedError> {
+    nodes.iter().map(|node| node.text().map(str::to_owned)).collect()
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

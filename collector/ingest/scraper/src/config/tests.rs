@@ -1,0 +1,54 @@
+use super::*;
+
+/// The settings of a job that is written as YAML.
+pub(crate) fn settings_of(text: &str) -> Arc<JobSettings> {
+    job(&parse(text).unwrap(), None, Path::new("")).unwrap().settings
+}
+
+fn loaded(text: &str) -> Result<Jobs, Vec<String>> {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("prometheus.yml"), text).unwrap();
+    std::fs::write(folder.path().join("more.yml"), "scrape_configs: [{job_name: more}]").unwrap();
+    let without_folder = |error: String| error.replace(&format!("{}/", folder.path().display()), "");
+    load(&[folder.path().join("prometheus.yml")]).map_err(|errors| errors.into_iter().map(without_folder).collect())
+}
+
+#[test]
+fn a_whole_prometheus_configuration_loads_with_its_defaults() {
+    let text = "
+global: {scrape_interval: 5s, evaluation_interval: 1m, external_labels: {a: b}, sample_limit: 7}
+alerting: {alertmanagers: []}
+rule_files: [rules.yml]
+scrape_config_files: [mo*.yml]
+scrape_configs:
+  - &node {job_name: node, body_size_limit: 2MB, static_configs: [{targets: ['a:1']}]}
+  - {<<: *node, job_name: slow, scrape_interval: 2m}";
+    let jobs = loaded(text).unwrap().jobs;
+    let shown = |job: &Job| {
+        let JobSettings { name, interval, timeout, limits, .. } = &*job.settings;
+        format!("{name} {interval:?} {timeout:?} {} {}", limits.samples, limits.bytes >> 20)
+    };
+    assert_eq!(jobs.iter().map(shown).collect::<Vec<_>>(), ["node 5s 5s 7 2", "slow 120s 10s 7 2", "more 5s 5s 7 256"]);
+    assert!(loaded("").unwrap().jobs.is_empty());
+}
+
+#[test]
+fn what_is_not_supported_is_refused_by_name_and_line() {
+    let jobs = [
+        ("kubernetes_sd_configs: [{role: pod}]", "kubernetes_sd_configs is not supported; use static_configs"),
+        ("oauth2: {}", "oauth2 is not supported"),
+        ("scrape_interval: 5s, scrape_timeout: 6s", "must not be longer"),
+        ("scrape_interval: 15", "\"15\" is not a duration"),
+        ("static_configs: [{targets: ['http://a/metrics']}]", "must be HOST:PORT"),
+        ("relabel_configs: [{action: hashmod, target_label: a}]", "modulus must be"),
+        ("relabel_configs: [{regex: '(', action: drop}]", "regular expression"),
+        ("basic_auth: {}, bearer_token: a", "only one of"),
+        ("tls_config: {ca_file: none.pem}", "cannot read"),
+    ];
+    let lines = jobs.iter().enumerate().map(|(index, (keys, _))| format!("- {{job_name: j{index}, {keys}}}\n"));
+    let errors = loaded(&format!("scrape_configs:\n{}", lines.collect::<String>())).unwrap_err();
+    assert_eq!(errors.len(), jobs.len());
+    for ((line, error), (_, want)) in (2..).zip(errors).zip(jobs) {
+        assert!(error.starts_with(&format!("prometheus.yml:{line}:")) && error.contains(want), "{error}");
+    }
+}

@@ -1,0 +1,96 @@
+//! Finds the targets of all jobs, and notices when their files change.
+
+use crate::config::{self, Group, Jobs};
+use crate::limits::TARGETS_MAX;
+use crate::target::Target;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+/// The files as they were last read.
+pub(crate) struct Discovery {
+    files: Vec<PathBuf>,
+    /// The last configuration without errors.
+    jobs: Jobs,
+    /// The last contents without errors of each file of targets.
+    groups: BTreeMap<PathBuf, Vec<Group>>,
+    stamps: Option<Vec<Stamp>>,
+}
+
+/// A file with its length and the time of its last change.
+type Stamp = (PathBuf, Option<(u64, SystemTime)>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Found {
+    pub(crate) targets: Vec<Target>,
+    pub(crate) errors: Vec<String>,
+}
+
+impl Discovery {
+    pub(crate) fn new(files: Vec<PathBuf>) -> Discovery {
+        Discovery { files, jobs: Jobs::default(), groups: BTreeMap::new(), stamps: None }
+    }
+
+    /// All targets, if a file has changed since the last call.
+    pub(crate) fn changes(&mut self) -> Option<Found> {
+        // Taken first, so that a file that changes while it is read is read again.
+        let stamps = Some(self.stamps());
+        if std::mem::replace(&mut self.stamps, stamps) == self.stamps {
+            return None;
+        }
+        let mut found = Found::default();
+        match config::load(&self.files) {
+            Ok(jobs) => self.jobs = jobs,
+            Err(errors) => found.errors = errors,
+        }
+        let mut earlier = std::mem::take(&mut self.groups);
+        for path in self.jobs.jobs.iter().flat_map(|job| &job.files).flat_map(|pattern| config::matching(pattern)) {
+            self.groups.entry(path).or_insert_with_key(|path| {
+                let groups = config::load_groups(path).inspect_err(|error| found.errors.push(error.clone()));
+                groups.unwrap_or_else(|_| earlier.remove(path).unwrap_or_default())
+            });
+        }
+        self.add_targets(&mut found);
+        Some(found)
+    }
+
+    fn add_targets(&self, found: &mut Found) {
+        let mut known = BTreeSet::new();
+        for job in &self.jobs.jobs {
+            let paths: Vec<_> = job.files.iter().flat_map(|pattern| config::matching(pattern)).collect();
+            let of_files = paths
+                .iter()
+                .flat_map(|path| self.groups.get(path).into_iter().flatten().map(move |group| (group, Some(path))));
+            for (group, path) in job.groups.iter().map(|group| (group, None)).chain(of_files) {
+                for address in &group.addresses {
+                    let mut labels = group.labels.clone();
+                    labels.insert("__address__".to_owned(), address.clone());
+                    labels.extend(path.map(|path| ("__meta_filepath".to_owned(), path.display().to_string())));
+                    match Target::new(job.settings.clone(), labels) {
+                        Ok(target) => found.targets.extend(target.filter(|target| known.insert(target.identity()))),
+                        Err(error) => {
+                            found.errors.push(format!("job {:?}, target {address:?}: {error}", job.settings.name))
+                        }
+                    }
+                    if found.targets.len() + found.errors.len() > TARGETS_MAX {
+                        found.targets.truncate(TARGETS_MAX);
+                        return found.errors.push(format!("only the first {TARGETS_MAX} targets are scraped"));
+                    }
+                }
+            }
+        }
+    }
+
+    fn stamps(&self) -> Vec<Stamp> {
+        let patterns = self.jobs.included.iter().chain(self.jobs.jobs.iter().flat_map(|job| &job.files));
+        let paths = self.files.iter().cloned().chain(patterns.flat_map(|pattern| config::matching(pattern)));
+        let stamp = |path: PathBuf| {
+            let state = std::fs::metadata(&path).and_then(|file| Ok((file.len(), file.modified()?)));
+            (path, state.ok())
+        };
+        paths.map(stamp).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,156 @@
+//! Gets the page of a target, under the memory budget.
+
+use crate::config::{Credential, HttpSettings, JobSettings, TlsSettings};
+use crate::limits::{CONNECT_TIMEOUT, INLINE_BYTES_MAX, REDIRECTS_MAX};
+use crate::target::Target;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use basics::{MemoryBudget, Reservation, error_chain};
+use bytes::Bytes;
+use codecs::exposition::Syntax;
+use codecs::inflate::{Coding, InflateStep, Inflater};
+use http::header::{
+    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, USER_AGENT,
+};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode};
+use http_body_util::Full;
+use service::http_client::{HttpClient, Incoming, Url};
+use service::tls::{ClientConfig, TlsError, client_config, unverified_client_config};
+use service::{BodyLimits, CollectError, collect};
+use std::net::IpAddr;
+
+const TYPES: &str = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,\
+    text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
+const AGENT: &str = concat!("Outrigger/", env!("CARGO_PKG_VERSION"));
+
+/// A page, with the memory that it takes.
+pub(crate) struct Fetched {
+    pub(crate) body: Bytes,
+    pub(crate) syntax: Syntax,
+    _reservation: Reservation,
+}
+
+/// The clients that were made so far. Jobs with equal settings share one.
+#[derive(Default)]
+pub(crate) struct Clients(Vec<((TlsSettings, bool), HttpClient)>);
+
+impl Clients {
+    pub(crate) fn of(&mut self, job: &JobSettings) -> HttpClient {
+        let key = (job.http.tls.clone(), job.http.uses_proxy);
+        if let Some((_, client)) = self.0.iter().find(|(known, _)| *known == key) {
+            return client.clone();
+        }
+        // The job's own files were read with the configuration. Without the system's authorities, HTTPS fails.
+        let client = match (tls_config(&key.0).ok(), key.1) {
+            (Some(tls), false) => HttpClient::direct(tls, CONNECT_TIMEOUT, 1),
+            (tls, _) => HttpClient::parallel(tls, CONNECT_TIMEOUT, 1),
+        };
+        self.0.push((key, client.clone()));
+        client
+    }
+}
+
+pub(crate) fn tls_config(settings: &TlsSettings) -> Result<ClientConfig, TlsError> {
+    match settings.skips_verification {
+        true => unverified_client_config(settings.files.identity.as_ref()),
+        false => client_config(&settings.files),
+    }
+}
+
+/// Gets and decompresses a page. The error is for the operator.
+pub(crate) async fn fetch(target: &Target, client: &HttpClient, budget: &MemoryBudget) -> Result<Fetched, String> {
+    let (head, body) = final_response(target, client).await?.into_parts();
+    if head.status != StatusCode::OK {
+        return Err(format!("the server returned the status {}", head.status));
+    }
+    let header = |name: HeaderName| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or("");
+    let syntax = match header(CONTENT_TYPE).split(';').next().unwrap_or("").trim() {
+        "application/openmetrics-text" => Syntax::OpenMetrics,
+        "application/vnd.google.protobuf" => {
+            return Err("the server sent protobuf, although text was requested".to_owned());
+        }
+        _ => Syntax::Text,
+    };
+    let limits = BodyLimits { budget: budget.clone(), bytes_max: target.job.limits.bytes };
+    let explained = |error| match error {
+        CollectError::TooLarge { limit_bytes } => {
+            format!("the page is larger than {limit_bytes} bytes (body_size_limit)")
+        }
+        CollectError::Memory { .. } => "the page does not fit into the memory budget".to_owned(),
+        CollectError::Incomplete(cause) => format!("the page ended early: {cause}"),
+    };
+    let (mut body, mut reservation) =
+        collect(body, header(CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explained)?;
+    if header(CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
+        // Pages compress ten to twenty times.
+        let bytes = 20 * body.len();
+        let mut inflate = || inflated(&body, limits.bytes_max, &mut reservation).map_err(explained);
+        body = if bytes > INLINE_BYTES_MAX { tokio::task::block_in_place(inflate) } else { inflate() }?;
+    }
+    Ok(Fetched { body, syntax, _reservation: reservation })
+}
+
+async fn final_response(target: &Target, client: &HttpClient) -> Result<Response<Incoming>, String> {
+    let (mut url, http) = (target.url.clone(), &target.job.http);
+    for _ in 0..=REDIRECTS_MAX {
+        let mut request = Request::get(url.as_str())
+            .header(ACCEPT, TYPES)
+            // Within one machine, compression only costs time.
+            .header(ACCEPT_ENCODING, if http.wants_compression && !is_local(&url) { "gzip" } else { "identity" })
+            .header(USER_AGENT, AGENT)
+            .header("x-prometheus-scrape-timeout-seconds", target.timeout.as_secs_f64().to_string())
+            .body(Full::default())
+            .map_err(|error| format!("invalid URL: {error}"))?;
+        // A redirect must not lead a credential to another server.
+        if url.origin() == target.url.origin() {
+            request.headers_mut().extend(secret_headers(http)?);
+        }
+        let response = client.request(request).await.map_err(|error| error_chain(&error))?;
+        let location = response.headers().get(LOCATION).and_then(|location| url.join(location.to_str().ok()?).ok());
+        match location.filter(|_| response.status().is_redirection() && http.follows_redirects) {
+            Some(location) => url = location,
+            None => return Ok(response),
+        }
+    }
+    Err(format!("the server redirected more than {REDIRECTS_MAX} times"))
+}
+
+fn secret_headers(http: &HttpSettings) -> Result<HeaderMap, String> {
+    let basic = |(user, password): &(Credential, Credential)| {
+        Ok(format!("Basic {}", STANDARD.encode(format!("{}:{}", user.read()?, password.read()?))))
+    };
+    let other = |(scheme, credential): &(String, Credential)| Ok(format!("{scheme} {}", credential.read()?));
+    let authorization =
+        http.basic.iter().map(basic).chain(http.authorization.iter().map(other)).map(|value| (AUTHORIZATION, value));
+    let mut headers = HeaderMap::new();
+    for (name, value) in authorization.chain(http.headers.iter().map(|(name, value)| (name.clone(), value.read()))) {
+        let mut value =
+            HeaderValue::try_from(value?).map_err(|_| format!("the value of the header {name} has a line break"))?;
+        value.set_sensitive(true);
+        headers.append(name, value);
+    }
+    Ok(headers)
+}
+
+fn is_local(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or("").trim_matches(['[', ']']);
+    host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+}
+
+fn inflated(packed: &[u8], bytes_max: u64, reservation: &mut Reservation) -> Result<Bytes, CollectError> {
+    let (mut inflater, mut input, mut plain) = (Inflater::new(Coding::Gzip, bytes_max), packed, Vec::new());
+    let failed = |error| match error {
+        codecs::CodecError::BodyTooLarge { limit_bytes } => CollectError::TooLarge { limit_bytes },
+        _ => CollectError::Incomplete("it is not valid gzip".to_owned()),
+    };
+    loop {
+        // The buffer may double in the next step.
+        if !reservation.try_grow_to((packed.len() + 2 * (plain.len() + codecs::limits::INFLATE_STEP_BYTES)) as u64) {
+            return Err(CollectError::Memory { limit_bytes: 0 });
+        }
+        if inflater.step(&mut input, &mut plain).map_err(failed)? == InflateStep::NeedsInput {
+            inflater.finish(&mut plain).map_err(failed)?;
+            return Ok(plain.into());
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Scrapes Prometheus exporters, as the `scrape_configs` of Prometheus' own configuration files say.
+//!
+//! A scrape becomes a request of remote write, and is admitted like any other. The stored series are those that Prometheus
+//! would store.
+//!
+//! Always true:
+//! - a page is stored whole or not at all, and `up` says which;
+//! - a series that leaves its page, or whose target leaves the configuration, is marked stale;
+//! - a file with errors changes nothing while the collector runs.
+//!
+//! Start at [`Scraper::run`]. `config` and `discovery` find the targets, and `scrape` is the loop of each.
+
+mod api;
+mod config;
+mod discovery;
+mod fetch;
+mod limits;
+mod relabel;
+mod scrape;
+mod series;
+mod target;
+
+pub use api::{TARGETS_PATH, Targets, operation};
+pub use config::{Jobs, load};
+
+use basics::{Clock, MemoryBudget, TenantName};
+use discovery::Discovery;
+use fetch::Clients;
+use limits::{RELOAD_INTERVAL, SCRAPES_AT_ONCE_MAX};
+use receivers::Receiver;
+use service::{Caller, Environment, Shutdown};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use target::Target;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
+/// Label names and their values.
+type Labels = BTreeMap<String, String>;
+
+/// What to scrape, and for whom.
+#[derive(Debug, Clone)]
+pub struct ScrapeSettings {
+    /// Prometheus configuration files.
+    pub files: Vec<PathBuf>,
+    /// The tenant of the samples.
+    pub tenant: TenantName,
+}
+
+/// The scraper of a collector.
+pub struct Scraper {
+    files: Vec<PathBuf>,
+    context: Arc<Context>,
+    targets: Targets,
+}
+
+/// What the loops of all targets share.
+struct Context {
+    receiver: Receiver,
+    caller: Caller,
+    clock: Arc<dyn Clock>,
+    budget: MemoryBudget,
+    /// Keeps an exporter from choosing series whose hashes collide.
+    seed: u64,
+    turns: Semaphore,
+}
+
+impl Scraper {
+    /// Nothing is read or scraped yet.
+    pub fn new(
+        ScrapeSettings { files, tenant }: ScrapeSettings,
+        receiver: Receiver,
+        environment: &Environment,
+    ) -> Scraper {
+        let caller =
+            Caller { tenant: tenant.clone(), name: "scraper".into(), ..Caller::local(([127, 0, 0, 1], 0).into()) };
+        let context = Context {
+            receiver,
+            caller,
+            clock: environment.clock.clone(),
+            budget: environment.budget.fair_share(),
+            seed: environment.salt_seed,
+            turns: Semaphore::new(SCRAPES_AT_ONCE_MAX),
+        };
+        Scraper { files, context: Arc::new(context), targets: Targets::of(tenant) }
+    }
+
+    /// The state of its targets, for the API.
+    pub fn targets(&self) -> Targets {
+        self.targets.clone()
+    }
+
+    /// Scrapes until the shutdown, and follows changes of the files.
+    pub async fn run(self, shutdown: Shutdown) {
+        if self.files.is_empty() {
+            return;
+        }
+        let (mut discovery, mut clients) = (Discovery::new(self.files.clone()), Clients::default());
+        let (mut loops, mut running) = (JoinSet::new(), Vec::<(Arc<Target>, Shutdown)>::new());
+        loop {
+            if let Some(found) = tokio::task::block_in_place(|| discovery.changes()) {
+                let mut old: BTreeMap<_, _> = running.drain(..).map(|entry| (entry.0.identity(), entry)).collect();
+                for target in found.targets {
+                    let (kept, changed) = match old.remove(&target.identity()) {
+                        Some(entry) if entry.0.job == target.job => (Some(entry), None),
+                        other => (None, other),
+                    };
+                    changed.iter().for_each(|(_, removal)| removal.request());
+                    running.push(kept.unwrap_or_else(|| {
+                        let (target, removal) = (Arc::new(target), Shutdown::new());
+                        let client = tokio::task::block_in_place(|| clients.of(&target.job));
+                        loops.spawn(scrape::run(target.clone(), client, self.context.clone(), removal.clone()));
+                        (target, removal)
+                    }));
+                }
+                old.values().for_each(|(_, removal)| removal.request());
+                found.errors.iter().for_each(|error| tracing::error!(error, "invalid scrape configuration"));
+                self.targets.set(running.iter().map(|(target, _)| target.clone()).collect(), found.errors);
+                clients = Clients::default();
+            }
+            while loops.try_join_next().is_some() {}
+            if tokio::time::timeout(RELOAD_INTERVAL, shutdown.requested()).await.is_ok() {
+                // As in Prometheus, a stop marks nothing stale, so a restart leaves no gap.
+                return loops.shutdown().await;
+            }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The limits of the scraper, and what happens at each.
+
+use basics::MIB;
+use std::time::Duration;
+
+/// How often the configuration and the files of targets are checked for changes.
+pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
+/// Largest file of configuration or targets, also with its aliases expanded; a larger one is an error.
+pub(crate) const FILE_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Deepest nesting in such a file.
+pub(crate) const FILE_DEPTH_MAX: usize = 32;
+/// Most targets; further ones are an error, and are not scraped.
+pub(crate) const TARGETS_MAX: usize = 10_000;
+/// Most scrapes at once; further ones wait.
+pub(crate) const SCRAPES_AT_ONCE_MAX: usize = 512;
+/// Shortest scrape interval; a shorter one is an error.
+pub(crate) const INTERVAL_MIN: Duration = Duration::from_millis(100);
+/// The first scrapes of new targets are spread over this time. Later ones are spread over their interval.
+pub(crate) const FIRST_SCRAPE_WITHIN: Duration = Duration::from_secs(2);
+/// A scrape that begins this close to its schedule gets the scheduled time, since even steps take less space.
+pub(crate) const SCHEDULE_TOLERANCE: Duration = Duration::from_millis(50);
+/// Most time to connect, if the scrape's timeout is longer.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Most redirects of a scrape; at one more it fails.
+pub(crate) const REDIRECTS_MAX: usize = 10;
+/// Largest page, before and after decompression, unless `body_size_limit` is lower; a larger one fails the scrape.
+pub(crate) const PAGE_BYTES_MAX: u64 = 256 * MIB;
+/// A larger page is read off the event loop, and so is the first of a target.
+pub(crate) const INLINE_BYTES_MAX: usize = 128 * 1024;
+/// The samples of a scrape are admitted in requests of about this size. Below the receivers' limit for the event loop.
+pub(crate) const REQUEST_BYTES: usize = 240 * 1024;
+/// A sample's own timestamp may be this far before the scrape, and [`AHEAD_MAX`] after it. Others are left out and reported,
+/// as in Prometheus.
+pub(crate) const BEHIND_MAX: Duration = Duration::from_secs(3_600);
+/// See [`BEHIND_MAX`].
+pub(crate) const AHEAD_MAX: Duration = Duration::from_secs(600);
+/// Unchanged metadata is sent again after this time, for destinations that were away.
+pub(crate) const METADATA_INTERVAL: Duration = Duration::from_secs(300);
+/// Longest error of a target, in characters; the rest is cut.
+pub(crate) const ERROR_CHARS_MAX: usize = 400;

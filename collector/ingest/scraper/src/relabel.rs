@@ -1,0 +1,159 @@
+//! Prometheus' `relabel_config`: rules that change a set of labels, or drop it.
+//!
+//! Source: the configuration reference of Prometheus, section "relabel_config".
+
+use crate::Labels;
+use md5::{Digest, Md5};
+use regex::Regex;
+use yaml::{LocatedError, Node};
+
+const KEYS: [&str; 7] = ["source_labels", "separator", "regex", "modulus", "target_label", "replacement", "action"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Action {
+    Replace,
+    Keep,
+    Drop,
+    KeepEqual,
+    DropEqual,
+    HashMod,
+    LabelMap,
+    LabelDrop,
+    LabelKeep,
+    Lowercase,
+    Uppercase,
+}
+
+/// Each action, and whether it needs a `target_label`.
+const ACTIONS: [(&str, Action, bool); 11] = [
+    ("replace", Action::Replace, true),
+    ("keep", Action::Keep, false),
+    ("drop", Action::Drop, false),
+    ("keepequal", Action::KeepEqual, true),
+    ("dropequal", Action::DropEqual, true),
+    ("hashmod", Action::HashMod, true),
+    ("labelmap", Action::LabelMap, false),
+    ("labeldrop", Action::LabelDrop, false),
+    ("labelkeep", Action::LabelKeep, false),
+    ("lowercase", Action::Lowercase, true),
+    ("uppercase", Action::Uppercase, true),
+];
+
+/// One rule.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Rule {
+    action: Action,
+    sources: Vec<String>,
+    separator: String,
+    pattern: Pattern,
+    modulus: u64,
+    target: String,
+    replacement: String,
+}
+
+/// A regular expression that must match a whole text.
+#[derive(Debug, Clone)]
+struct Pattern(Regex);
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Pattern) -> bool {
+        self.0.as_str() == other.0.as_str()
+    }
+}
+
+impl Rule {
+    pub(crate) fn parse(node: &Node) -> Result<Rule, LocatedError> {
+        node.allow_keys(&KEYS)?;
+        // An empty text is a value of its own, not the default.
+        let given = node.entries()?;
+        let text = |key: &str, default| {
+            given
+                .iter()
+                .find(|(name, _)| name.text().is_ok_and(|name| name == key))
+                .map_or(Ok(default), |(_, value)| value.text())
+        };
+        let name = text("action", "replace")?.to_ascii_lowercase();
+        let Some((_, action, needs_target)) = ACTIONS.into_iter().find(|(known, ..)| *known == name) else {
+            let known = ACTIONS.map(|(name, ..)| name).join(", ");
+            return Err(node.error(format!("unknown action {name:?}; allowed: {known}")));
+        };
+        let target = text("target_label", "")?.to_owned();
+        if needs_target && target.is_empty() {
+            return Err(node.error(format!("the action {name} needs a target_label")));
+        }
+        let modulus = text("modulus", "0")?.parse().ok().filter(|modulus| *modulus > 0 || action != Action::HashMod);
+        let compile = |pattern: String| Regex::new(&format!("^(?s:{pattern})$")).map_err(|error| error.to_string());
+        Ok(Rule {
+            action,
+            sources: node
+                .list_of("source_labels")?
+                .iter()
+                .map(|name| name.text().map(str::to_owned))
+                .collect::<Result<_, _>>()?,
+            separator: text("separator", ";")?.to_owned(),
+            pattern: Pattern(
+                promql::from_re2(text("regex", "(.*)")?).and_then(compile).map_err(|problem| node.error(problem))?,
+            ),
+            modulus: modulus.ok_or_else(|| node.error("modulus must be a whole number above 0"))?,
+            target,
+            replacement: text("replacement", "$1")?.to_owned(),
+        })
+    }
+
+    /// Returns false if the labels are dropped.
+    fn apply(&self, labels: &mut Labels) -> bool {
+        let value_of = |name: &String| labels.get(name).map_or("", String::as_str);
+        let value = self.sources.iter().map(value_of).collect::<Vec<_>>().join(&self.separator);
+        let regex = &self.pattern.0;
+        match self.action {
+            Action::Keep => return regex.is_match(&value),
+            Action::Drop => return !regex.is_match(&value),
+            Action::KeepEqual => return value == value_of(&self.target),
+            Action::DropEqual => return value != value_of(&self.target),
+            Action::Replace => {
+                let expanded = self.expanded(&value, &self.target).zip(self.expanded(&value, &self.replacement));
+                expanded.into_iter().for_each(|(name, value)| set(labels, name, value));
+            }
+            Action::HashMod => {
+                let hash = Md5::digest(&value).iter().skip(8).fold(0, |hash: u64, byte| hash << 8 | u64::from(*byte));
+                set(labels, self.target.clone(), (hash % self.modulus).to_string());
+            }
+            Action::LabelMap => {
+                let renamed =
+                    |(name, value): (&String, &String)| Some((self.expanded(name, &self.replacement)?, value.clone()));
+                let copies: Vec<_> = labels.iter().filter_map(renamed).collect();
+                copies.into_iter().for_each(|(name, value)| set(labels, name, value));
+            }
+            Action::LabelDrop => labels.retain(|name, _| !regex.is_match(name)),
+            Action::LabelKeep => labels.retain(|name, _| regex.is_match(name)),
+            Action::Lowercase => set(labels, self.target.clone(), value.to_lowercase()),
+            Action::Uppercase => set(labels, self.target.clone(), value.to_uppercase()),
+        }
+        true
+    }
+
+    /// The template with the groups of a match; `None` if the text does not match.
+    fn expanded(&self, text: &str, template: &str) -> Option<String> {
+        let mut out = String::new();
+        self.pattern.0.captures(text)?.expand(template, &mut out);
+        Some(out)
+    }
+}
+
+/// Applies rules in their order; `None` if one drops the labels.
+pub(crate) fn relabel(mut labels: Labels, rules: &[Rule]) -> Option<Labels> {
+    labels.retain(|_, value| !value.is_empty());
+    rules.iter().all(|rule| rule.apply(&mut labels)).then_some(labels)
+}
+
+/// An empty value removes the label.
+fn set(labels: &mut Labels, name: String, value: String) {
+    if value.is_empty() {
+        labels.remove(&name);
+    } else if !name.is_empty() {
+        labels.insert(name, value);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,88 @@
+use super::*;
+use crate::config::tests::settings_of;
+use basics::MemoryBudget;
+use std::sync::Arc;
+
+const NOW_MS: i64 = 1_800_000_000_000;
+
+struct Exporter {
+    cache: SeriesCache,
+    job: Arc<JobSettings>,
+    budget: MemoryBudget,
+}
+
+impl Exporter {
+    fn of(keys: &str) -> Exporter {
+        let budget = MemoryBudget::new(4_096);
+        Exporter {
+            cache: SeriesCache::new(7, budget.try_reserve(0).unwrap()),
+            job: settings_of(&format!("{{job_name: a, {keys}}}")),
+            budget,
+        }
+    }
+
+    /// The error, if any, and each sample as the names and values of its labels, its value and its own time.
+    fn scrape(&mut self, page: &str) -> Vec<String> {
+        let (mut out, target) = (Scraped::default(), Labels::from([("job".to_owned(), "J".to_owned())]));
+        let read = self.cache.read((page.as_bytes(), Syntax::Text), NOW_MS, (&self.job, &target), &mut out);
+        self.cache.end_round(NOW_MS, &mut out.samples);
+        let shown = |sample: &Sample| {
+            let labels = String::from_utf8_lossy(self.cache.labels(sample.series)).replace(char::is_control, " ");
+            let labels = labels.split_whitespace().filter(|word| *word != NAME_LABEL).collect::<Vec<_>>().join(" ");
+            let value =
+                if sample.value.to_bits() == STALE.to_bits() { "stale".to_owned() } else { sample.value.to_string() };
+            let time =
+                if sample.time_ms == NOW_MS { String::new() } else { format!(" at {}", sample.time_ms - NOW_MS) };
+            format!("{}={value}{time}", labels.replace(" job J", ""))
+        };
+        let lines = read.err().into_iter().chain(out.samples.iter().map(shown)).collect();
+        self.cache.forget_ended();
+        lines
+    }
+}
+
+#[test]
+fn a_series_that_leaves_the_page_is_marked_stale_once() {
+    let mut exporter = Exporter::of("");
+    assert_eq!(exporter.scrape("a 1\nb 2\nc 3"), ["a=1", "b=2", "c=3"]);
+    assert_eq!(exporter.scrape("c 4\na NaN"), ["c=4", "a=NaN", "b=stale"]);
+    assert_eq!(exporter.scrape("a 1\nnew 2\nb-d 3"), ["line 3: invalid metric name", "a=stale", "c=stale"]);
+    assert_eq!((exporter.scrape(""), exporter.budget.used_bytes()), (Vec::new(), 0));
+}
+
+#[test]
+fn of_a_series_that_occurs_twice_the_first_value_counts() {
+    let mut exporter = Exporter::of("");
+    assert_eq!(exporter.scrape("a{x=\"1\",y=\"2\"} 1\na{y=\"2\",x=\"1\",z=\"\"} 2"), ["a x 1 y 2=1"]);
+    for _ in 0..2 {
+        assert_eq!(exporter.scrape("a{y=\"2\",x=\"1\",z=\"\"} 3"), ["a x 1 y 2=3"]);
+    }
+    assert_eq!(exporter.scrape(""), ["a x 1 y 2=stale"]);
+}
+
+#[test]
+fn a_sample_with_its_own_time_is_stored_once_and_never_marked_stale() {
+    let mut exporter = Exporter::of("");
+    let page = |value| format!("a {value} {}\nold 1 {}\nahead 1 {}", NOW_MS - 5, NOW_MS / 1_000, NOW_MS + 3_600_000);
+    assert_eq!(exporter.scrape(&page(1)), ["a=1 at -5"]);
+    assert!(exporter.scrape(&page(2)).is_empty() && exporter.scrape("").is_empty());
+    assert_eq!(Exporter::of("honor_timestamps: false").scrape(&page(1)), ["a=1", "old=1", "ahead=1"]);
+}
+
+#[test]
+fn the_labels_of_the_target_displace_those_of_the_page() {
+    let page = "a{job=\"1\",exported_job=\"2\"} 1\nb{job=\"\"} 1";
+    assert_eq!(Exporter::of("").scrape(page), ["a exported_exported_job 1 exported_job 2=1", "b=1"]);
+    assert_eq!(Exporter::of("honor_labels: true").scrape(page), ["a exported_job 2 job 1=1", "b=1"]);
+}
+
+#[test]
+fn limits_count_what_relabelling_keeps() {
+    let mut exporter = Exporter::of(
+        "sample_limit: 1, metric_relabel_configs: [{source_labels: [__name__], regex: go_.*, action: drop}]",
+    );
+    assert_eq!(exporter.scrape("go_a 1\ngo_b 1\na 1"), ["a=1"]);
+    assert_eq!(exporter.scrape("a 1\nb 1"), ["the page has 2 samples, more than sample_limit", "a=stale"]);
+    let many: String = (0..100).map(|number| format!("a{number} 1\n")).collect();
+    assert!(Exporter::of("").scrape(&many).concat().ends_with(NO_MEMORY));
+}

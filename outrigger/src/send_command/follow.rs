@@ -1,0 +1,294 @@
+//! Follows files as they grow, and through rotation by renaming or by copying and truncating.
+//!
+//! A path has one file at a time. When that file has ended, the rotated files that are newer follow, and then the file at the path.
+//! A restart finds the saved position in whichever of them has it, and goes on in the same way.
+//!
+//! Start at [`Follower::poll`].
+
+use super::positions::Position;
+use super::read::{Batcher, CHUNK_BYTES, PAUSE, Source, decoded, modified};
+use super::rotation::{is_rotated, rotated_files};
+use crate::failure::Failure;
+use codecs::log_file::LogFile;
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// How often files without new lines are checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A file is recognised by this many of its first bytes.
+const HEAD_BYTES: usize = 1_024;
+/// A renamed file has ended when its successor has lines, and it has got none for this long. Workers reopen one by one.
+const ROTATION_GRACE: Duration = Duration::from_secs(1);
+/// How many ended files are remembered, so that none is read twice.
+const ENDED_MAX: usize = 64;
+
+/// A followed path.
+pub(super) struct Follower {
+    source: Source,
+    current: Option<(Opened, LogFile)>,
+    /// Where to resume, as long as no file is open.
+    saved: Option<Position>,
+    /// The ends of the files that were read to their ends, the last one last.
+    ended: VecDeque<Position>,
+    /// The last problem that was reported.
+    problem: String,
+}
+
+/// A file that is being read.
+struct Opened {
+    file: File,
+    /// `None` for a plain file, which is read at its offset.
+    unpacked: Option<Box<dyn Read + Send>>,
+    /// Its first bytes, and the last ones that were read. If they change, it was truncated.
+    head: Vec<u8>,
+    tail: Vec<u8>,
+    offset: u64,
+    last_read: Instant,
+}
+
+/// Refuses inputs that cannot be followed together.
+pub(super) fn check(sources: &[Source]) -> Result<(), Failure> {
+    for Source { path, .. } in sources {
+        if let Some(live) = sources.iter().find(|live| is_rotated(&live.path, path)) {
+            let (path, live) = (path.display(), live.path.display());
+            return Err(Failure::usage(format!(
+                "{path} is a rotated {live}; load it without -f, and follow only {live}"
+            )));
+        }
+    }
+    match sources.iter().find(|source| source.is_pipe() || source.path.is_dir()) {
+        Some(source) if source.is_pipe() => {
+            Err(Failure::usage("a pipe cannot be followed together with files".to_owned()))
+        }
+        Some(folder) => folder.check_readable(),
+        None => Ok(()),
+    }
+}
+
+/// Follows all paths until the stop.
+pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
+    let positions = |followers: &[Follower]| followers.iter().map(Follower::position).collect();
+    while !out.is_stopped() {
+        let mut has_read = false;
+        for index in 0..followers.len() {
+            has_read |= followers[index].poll(out);
+            if out.is_due() {
+                out.hand_over(positions(&followers));
+            }
+        }
+        if !has_read {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+    for (_, lines) in followers.iter_mut().filter_map(|follower| follower.current.as_mut()) {
+        lines.flush(&mut out.records);
+        out.counts.add(lines.take_counts());
+    }
+    out.hand_over(positions(&followers));
+}
+
+impl Follower {
+    pub(super) fn new(source: Source, saved: Option<Position>) -> Follower {
+        Follower { source, current: None, saved, ended: VecDeque::new(), problem: String::new() }
+    }
+
+    /// Where a restart must resume, once all records that were written are acknowledged.
+    fn position(&self) -> Option<Position> {
+        let current = self.current.as_ref().and_then(|(opened, lines)| opened.position(lines.written_offset()).ok());
+        current.or(self.saved).or(self.ended.back().copied())
+    }
+
+    /// Reads one chunk, or moves on to the next file. Returns false if there was nothing to do.
+    fn poll(&mut self, out: &mut Batcher) -> bool {
+        let polled = self.step(out).inspect_err(|error| {
+            let problem = match error.kind() {
+                ErrorKind::NotFound => format!("waiting for {} to appear", self.source.path.display()),
+                _ => self.source.cannot_read(error),
+            };
+            if std::mem::replace(&mut self.problem, problem) != self.problem {
+                out.progress.suspend(|| eprintln!("warning: {}", self.problem));
+            }
+        });
+        polled.unwrap_or(false)
+    }
+
+    fn step(&mut self, out: &mut Batcher) -> io::Result<bool> {
+        let Some((opened, lines)) = &mut self.current else {
+            let opened = self.next_file(out)?;
+            // An empty file cannot be recognised, and may be written and rotated unnoticed.
+            if opened.head.is_empty() {
+                self.ended.extend(opened.position(0).ok().filter(|_| self.ended.is_empty()));
+                return Ok(false);
+            }
+            let written = (!opened.is_at(&self.source.path)).then(|| opened.file.metadata()).transpose()?;
+            let lines = self.source.lines(written.as_ref().map(modified), opened.offset);
+            self.current = Some((opened, lines));
+            return Ok(true);
+        };
+        let has_ended = match opened.read() {
+            Ok(Some(chunk)) if chunk.is_empty() => {
+                if opened.last_read.elapsed() >= PAUSE {
+                    lines.flush(&mut out.records);
+                }
+                opened.has_ended(&self.source.path)?
+            }
+            Ok(Some(chunk)) => {
+                lines.push(&chunk, &mut out.records);
+                out.progress.inc(chunk.len() as u64);
+                out.counts.add(lines.take_counts());
+                return Ok(true);
+            }
+            // It was truncated. The rest is in its copy, if there is one.
+            Ok(None) => match find(&opened.position(opened.offset)?, rotated_files(&self.source.path)) {
+                Some(copy) => {
+                    *opened = copy;
+                    return Ok(true);
+                }
+                None => true,
+            },
+            // A damaged archive must not hold up the files after it.
+            Err(error) if opened.unpacked.is_some() && !opened.is_at(&self.source.path) => {
+                out.errors.push(format!("cannot read a rotated file of {}: {error}", self.source.path.display()));
+                true
+            }
+            Err(error) => return Err(error),
+        };
+        if has_ended {
+            let end = opened.position(opened.offset)?;
+            lines.finish(&mut out.records);
+            self.ended.drain(..self.ended.len().saturating_sub(ENDED_MAX));
+            self.ended.push_back(end);
+        }
+        out.counts.add(lines.take_counts());
+        self.current.take_if(|_| has_ended);
+        Ok(has_ended)
+    }
+
+    fn next_file(&mut self, out: &mut Batcher) -> io::Result<Opened> {
+        let path = &self.source.path;
+        // A file that cannot be opened at the moment may still be the saved one.
+        if let Some(error) = File::open(path).err().filter(|error| error.kind() != ErrorKind::NotFound) {
+            return Err(error);
+        }
+        let rotated = if self.saved.is_some() || !self.ended.is_empty() { rotated_files(path) } else { Vec::new() };
+        if let Some(saved) = self.saved.take() {
+            if saved.head_bytes > 0 {
+                if let Some(opened) = find(&saved, rotated.iter().chain([path]).cloned().collect()) {
+                    return Ok(opened);
+                }
+                let warning =
+                    format!("the file that was last read at {} is gone, with any further lines", path.display());
+                out.progress.suspend(|| eprintln!("warning: {warning}"));
+            }
+            self.ended.push_back(saved);
+        }
+        let since = self.ended.back().map_or(i64::MAX, |end| end.modified);
+        let newer = rotated.iter().filter(|path| path.metadata().is_ok_and(|file| modified(&file).0 >= since));
+        let is_unread =
+            |opened: &Opened| !opened.head.is_empty() && !self.ended.iter().any(|end| opened.is_same_as(end));
+        newer.filter_map(|path| Opened::new(path).ok()).find(is_unread).map_or_else(|| Opened::new(path), Ok)
+    }
+}
+
+/// Opens the file that has a position, at that position. The same inode is preferred, and then the newest file.
+fn find(position: &Position, mut paths: Vec<PathBuf>) -> Option<Opened> {
+    paths.sort_by_cached_key(|path| path.metadata().is_ok_and(|file| file.ino() == position.inode));
+    let opened = paths.iter().rev().filter_map(|path| Opened::new(path).ok());
+    opened.filter(|opened| opened.begins_like(position)).find_map(|opened| opened.skipped_to(position.offset))
+}
+
+impl Opened {
+    fn new(path: &Path) -> io::Result<Opened> {
+        let file = File::open(path)?;
+        let (mut head, (mut text, is_compressed)) = (Vec::new(), decoded(file.try_clone()?)?);
+        text.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
+        let unpacked =
+            is_compressed.then(|| Box::new(io::Cursor::new(head.clone()).chain(text)) as Box<dyn Read + Send>);
+        Ok(Opened { file, unpacked, head, tail: Vec::new(), offset: 0, last_read: Instant::now() })
+    }
+
+    /// `None` if the file is shorter.
+    fn skipped_to(mut self, offset: u64) -> Option<Opened> {
+        let length = match &mut self.unpacked {
+            Some(text) => io::copy(&mut text.take(offset), &mut io::sink()).ok()?,
+            None => self.file.metadata().ok()?.len(),
+        };
+        (length >= offset).then_some(Opened { offset, ..self })
+    }
+
+    /// The next bytes, which are none at its end; `None` if it was truncated.
+    fn read(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut chunk = vec![0; CHUNK_BYTES];
+        let length = match &mut self.unpacked {
+            Some(text) => text.read(&mut chunk)?,
+            None => self.file.read_at(&mut chunk, self.offset)?,
+        };
+        chunk.truncate(length);
+        // Checked after the read, which may already have been of the new contents.
+        if self.unpacked.is_none() && !self.is_unchanged()? {
+            return Ok(None);
+        }
+        if length > 0 {
+            let known = (self.head.len() as u64).checked_sub(self.offset).and_then(|known| usize::try_from(known).ok());
+            self.head.extend(chunk.iter().skip(known.unwrap_or(length)).take(HEAD_BYTES - self.head.len()));
+            self.tail = chunk[length.saturating_sub(HEAD_BYTES)..].to_vec();
+            (self.offset, self.last_read) = (self.offset + length as u64, Instant::now());
+        }
+        Ok(Some(chunk))
+    }
+
+    fn is_unchanged(&self) -> io::Result<bool> {
+        for (known, offset) in [(&self.head, 0), (&self.tail, self.offset - self.tail.len() as u64)] {
+            let mut found = vec![0; known.len()];
+            if self.file.read_at(&mut found, offset)? < known.len() || found != *known {
+                return Ok(false);
+            }
+        }
+        Ok(self.file.metadata()?.len() >= self.offset)
+    }
+
+    /// True for a file that was read to its end, and that no writer has open any more.
+    fn has_ended(&self, path: &Path) -> io::Result<bool> {
+        let file = self.file.metadata()?;
+        let unwritten = file.modified()?.elapsed().unwrap_or_else(|_| self.last_read.elapsed());
+        let is_later = |later: &std::fs::Metadata| {
+            later.len() > 0 && later.ino() != file.ino() && modified(later) >= modified(&file)
+        };
+        // The file at the path may be empty because it was rotated again.
+        let has_successor = || {
+            path.metadata().is_ok_and(|successor| successor.len() > 0)
+                || rotated_files(path).iter().any(|rotated| rotated.metadata().is_ok_and(|later| is_later(&later)))
+        };
+        Ok(!self.is_at(path) && unwritten >= ROTATION_GRACE && has_successor())
+    }
+
+    fn is_at(&self, path: &Path) -> bool {
+        let identity = |file: std::fs::Metadata| (file.dev(), file.ino());
+        path.metadata().map(identity).ok() == self.file.metadata().map(identity).ok()
+    }
+
+    fn begins_like(&self, position: &Position) -> bool {
+        self.head.get(..position.head_bytes).is_some_and(|head| xxh3_64(head) == position.head_xxh3)
+    }
+
+    /// True for the file that ended at this position, or a copy of it.
+    fn is_same_as(&self, end: &Position) -> bool {
+        self.head.len() == end.head_bytes && self.begins_like(end)
+    }
+
+    fn position(&self, offset: u64) -> io::Result<Position> {
+        let file = self.file.metadata()?;
+        Ok(Position {
+            offset,
+            head_bytes: self.head.len(),
+            head_xxh3: xxh3_64(&self.head),
+            inode: file.ino(),
+            modified: modified(&file).0,
+        })
+    }
+}

@@ -1,0 +1,227 @@
+//! Reads inputs into batches of records.
+
+use super::positions::Position;
+use crate::failure::Failure;
+use basics::{Clock, Timestamp};
+use codecs::deflate::deflate;
+use codecs::inflate::Coding;
+use codecs::log_file::{Counts, LogFile, Origin};
+use codecs::translation::RequestBuilder;
+use flate2::bufread::MultiGzDecoder;
+use indicatif::ProgressBar;
+use model::Zone;
+use service::{Shutdown, SystemClock, Tasks, ThreadKind};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+use tokio::sync::mpsc;
+
+/// What is read at once.
+pub(super) const CHUNK_BYTES: usize = 64 * 1024;
+/// A batch is handed over once it has this size, or this age.
+const BATCH_BYTES: usize = 512 * 1024;
+const BATCH_AGE: Duration = Duration::from_millis(250);
+/// A writer that pauses for this long has ended its stack trace.
+pub(super) const PAUSE: Duration = Duration::from_millis(500);
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// How files begin that are not text, and what to do with them.
+const OTHER_FORMATS: [(&[u8], &str); 5] = [
+    (b"\x28\xb5\x2f\xfd", "it is compressed with zstd; use `zstdcat FILE | outrigger send -`"),
+    (b"\xfd7zXZ\0", "it is compressed with xz; use `xzcat FILE | outrigger send -`"),
+    (b"BZh91AY", "it is compressed with bzip2; use `bzcat FILE | outrigger send -`"),
+    (b"PK\x03\x04", "it is a ZIP archive; use `unzip -p FILE | outrigger send -`"),
+    (b"LPKSHHRH", "it is a binary journal; use `journalctl --file FILE --all -o json | outrigger send -`"),
+];
+
+/// A file or a pipe, as the user named it.
+pub(super) struct Source {
+    /// Absolute; empty for standard input.
+    pub(super) path: PathBuf,
+    origin: Origin,
+    zone: Zone,
+}
+
+/// A request, and what is true once it is acknowledged.
+pub(super) struct Batch {
+    /// Compressed with zstd, with the number of its records; `None` if there are none.
+    pub(super) request: Option<(Vec<u8>, usize)>,
+    /// One for each followed file.
+    pub(super) positions: Vec<Option<Position>>,
+    pub(super) counts: Counts,
+    /// Why inputs could not be read.
+    pub(super) errors: Vec<String>,
+}
+
+/// Collects records, and hands them to the uploader.
+pub(super) struct Batcher {
+    pub(super) records: RequestBuilder,
+    pub(super) counts: Counts,
+    pub(super) errors: Vec<String>,
+    pub(super) progress: ProgressBar,
+    begun: Instant,
+    tx: mpsc::Sender<Batch>,
+    stop: Shutdown,
+}
+
+impl Source {
+    pub(super) fn new(
+        path: &Path,
+        service: Option<&str>,
+        attributes: &[(String, String)],
+        zone: Zone,
+    ) -> Result<Source, Failure> {
+        let absolute = if path == Path::new("-") { Ok(PathBuf::new()) } else { std::path::absolute(path) };
+        let path = absolute.map_err(|error| Failure::usage(format!("cannot read {path:?}: {error}")))?;
+        // The name of a pipe, such as /dev/fd/63, says nothing.
+        let name = if path.starts_with("/dev") { "".into() } else { path.to_string_lossy() };
+        Ok(Source { origin: Origin::new(&name, service, attributes.to_vec()), path, zone })
+    }
+
+    pub(super) fn is_pipe(&self) -> bool {
+        self.path.as_os_str().is_empty() || self.path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
+    }
+
+    /// Its length; `None` for a pipe.
+    pub(super) fn bytes(&self) -> Option<u64> {
+        self.path.metadata().ok().filter(|file| file.is_file()).map(|file| file.len())
+    }
+
+    /// Finds a wrong name before anything is sent, since a second run would send the other files again.
+    pub(super) fn check_readable(&self) -> Result<(), Failure> {
+        if self.is_pipe() {
+            return Ok(());
+        }
+        File::open(&self.path).and_then(decoded).map(drop).map_err(|error| Failure::usage(self.cannot_read(&error)))
+    }
+
+    pub(super) fn cannot_read(&self, error: &io::Error) -> String {
+        let name = if self.path.as_os_str().is_empty() { Path::new("standard input") } else { &self.path };
+        match error.kind() {
+            ErrorKind::IsADirectory => format!("{0} is a directory; name its files, such as {0}/*.log", name.display()),
+            _ => format!("cannot read {}: {error}", name.display()),
+        }
+    }
+
+    /// The translation of its lines from `offset` on.
+    pub(super) fn lines(&self, modified: Option<Timestamp>, offset: u64) -> LogFile {
+        LogFile::new(self.origin.clone(), self.zone, modified, offset)
+    }
+
+    /// Reads it to its end, or until the stop.
+    pub(super) fn read_all(&self, out: &mut Batcher) {
+        let modified = self.path.metadata().ok().filter(|file| file.is_file()).map(|file| modified(&file));
+        let mut lines = self.lines(modified, 0);
+        if let Err(error) = self.read_into(&mut lines, out) {
+            out.errors.push(self.cannot_read(&error));
+        }
+        lines.finish(&mut out.records);
+        out.counts.add(lines.take_counts());
+    }
+
+    fn read_into(&self, lines: &mut LogFile, out: &mut Batcher) -> io::Result<()> {
+        let raw: Box<dyn Read + Send> = match self.path.as_os_str().is_empty() {
+            true => Box::new(io::stdin()),
+            false => Box::new(File::open(&self.path)?),
+        };
+        let chunks = chunks_of(out.progress.wrap_read(raw))?;
+        let mut stopped_at = None;
+        // Ctrl-C also reaches the writer of a pipe, whose last words are still to come.
+        while stopped_at.is_none_or(|at: Instant| self.is_pipe() && at.elapsed() < PAUSE) {
+            match chunks.recv_timeout(PAUSE) {
+                Ok(chunk) => lines.push(&chunk?, &mut out.records),
+                Err(RecvTimeoutError::Timeout) => lines.flush(&mut out.records),
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+            out.counts.add(lines.take_counts());
+            if out.is_due() {
+                out.hand_over(Vec::new());
+            }
+            stopped_at = stopped_at.or_else(|| out.is_stopped().then(Instant::now));
+        }
+        Ok(())
+    }
+}
+
+impl Batcher {
+    pub(super) fn new(tx: mpsc::Sender<Batch>, stop: Shutdown, progress: ProgressBar) -> Batcher {
+        Batcher {
+            records: builder(),
+            counts: Counts::default(),
+            errors: Vec::new(),
+            progress,
+            begun: Instant::now(),
+            tx,
+            stop,
+        }
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop.is_requested() || self.tx.is_closed()
+    }
+
+    pub(super) fn is_due(&self) -> bool {
+        self.records.bytes() >= BATCH_BYTES || self.begun.elapsed() >= BATCH_AGE
+    }
+
+    /// Waits until the uploader takes the batch.
+    pub(super) fn hand_over(&mut self, positions: Vec<Option<Position>>) {
+        let records = std::mem::replace(&mut self.records, builder());
+        let count = records.record_count();
+        let request = (count > 0).then(|| deflate(Coding::Zstd, &records.finish())).flatten().map(|body| (body, count));
+        let batch = Batch {
+            request,
+            positions,
+            counts: std::mem::take(&mut self.counts),
+            errors: std::mem::take(&mut self.errors),
+        };
+        basics::ignore_error(self.tx.blocking_send(batch), "the uploader has failed, and says why");
+        // Lines without a time get the time at which their batch began.
+        (self.records, self.begun) = (builder(), Instant::now());
+    }
+}
+
+/// The text of an input, and whether it is compressed.
+pub(super) fn decoded(mut raw: impl Read + Send + 'static) -> io::Result<(Box<dyn Read + Send>, bool)> {
+    let mut magic = Vec::new();
+    raw.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
+    let is_gzip = magic == GZIP_MAGIC;
+    // One read, so that a pipe's first line is not kept waiting for more.
+    let mut rest = BufReader::with_capacity(CHUNK_BYTES, raw);
+    let start = [&magic[..], if magic.ends_with(b"\n") { &[] } else { rest.fill_buf()? }].concat();
+    if let Some((_, advice)) = OTHER_FORMATS.iter().find(|(magic, _)| start.starts_with(magic)) {
+        return Err(io::Error::other(*advice));
+    }
+    let whole = Cursor::new(magic).chain(rest);
+    Ok((if is_gzip { Box::new(MultiGzDecoder::new(whole)) } else { Box::new(whole) }, is_gzip))
+}
+
+pub(super) fn modified(file: &std::fs::Metadata) -> Timestamp {
+    Timestamp(0)
+        .saturating_add(file.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()).unwrap_or_default())
+}
+
+/// Reads on a thread of its own, because a read from a pipe has no timeout. The thread ends with the input, or with the process.
+fn chunks_of(raw: impl Read + Send + 'static) -> io::Result<Receiver<io::Result<Vec<u8>>>> {
+    let (tx, rx) = sync_channel(4);
+    Tasks::new().thread("input", ThreadKind::Writer, move || {
+        let read = decoded(raw).and_then(|(mut text, _)| {
+            loop {
+                let mut chunk = vec![0; CHUNK_BYTES];
+                let length = text.read(&mut chunk)?;
+                chunk.truncate(length);
+                if length == 0 || tx.send(Ok(chunk)).is_err() {
+                    return Ok(());
+                }
+            }
+        });
+        read.or_else(|error| tx.send(Err(error))).unwrap_or_default();
+    })?;
+    Ok(rx)
+}
+
+fn builder() -> RequestBuilder {
+    RequestBuilder::new(SystemClock::new().now(), usize::MAX)
+}

@@ -1,0 +1,94 @@
+//! Sends a batch over OTLP until the collector has acknowledged it.
+
+use crate::connection::Connection;
+use crate::demo_command::{OTLP_RECEIVER, pause_after};
+use crate::endpoint::Endpoint;
+use crate::failure::Failure;
+use bytes::Bytes;
+use codecs::otlp::response::{PartialSuccess, Status};
+use http::header::{CONTENT_ENCODING, CONTENT_TYPE, USER_AGENT};
+use http::{HeaderMap, StatusCode};
+use indicatif::ProgressBar;
+use serde_json::json;
+use std::time::{Duration, Instant};
+
+/// How long the load of files waits for a collector that has gone away.
+const GIVE_UP_AFTER: Duration = Duration::from_secs(120);
+
+pub(super) struct Uploader {
+    endpoint: Endpoint,
+    destination: String,
+    /// An input that has no end waits for the collector without end.
+    never_gives_up: bool,
+}
+
+/// What became of the records of a batch.
+#[derive(Debug, Default)]
+pub(super) struct Uploaded {
+    pub(super) records: u64,
+    pub(super) rejection: PartialSuccess,
+}
+
+impl Uploader {
+    /// `connection` has the URL for OTLP.
+    pub(super) fn new(connection: &Connection, never_gives_up: bool) -> Result<Uploader, Failure> {
+        let endpoint = Endpoint::new(&OTLP_RECEIVER, &Connection { typed_for_tls: None, ..connection.clone() })?;
+        let destination = format!("{} {}", endpoint.url(), connection.tenant.as_deref().unwrap_or(""));
+        Ok(Uploader { endpoint, destination, never_gives_up })
+    }
+
+    /// The URL and the tenant.
+    pub(super) fn destination(&self) -> &str {
+        &self.destination
+    }
+
+    /// A retry has the same bytes, so the collector stores them once.
+    pub(super) async fn upload(
+        &self,
+        request: Option<(Vec<u8>, usize)>,
+        progress: &ProgressBar,
+    ) -> Result<Uploaded, Failure> {
+        let Some((body, records)) = request else { return Ok(Uploaded::default()) };
+        let (body, begun, mut is_first) = (Bytes::from(body), Instant::now(), true);
+        loop {
+            let mut headers = HeaderMap::new();
+            let failure = match self.attempt(body.clone(), &mut headers).await {
+                Ok(rejection) => return Ok(Uploaded { records: records as u64, rejection }),
+                Err(failure) => failure,
+            };
+            if !failure.is_unavailable() || !self.never_gives_up && begun.elapsed() >= GIVE_UP_AFTER {
+                return Err(failure);
+            }
+            if std::mem::take(&mut is_first) {
+                progress.suspend(|| eprintln!("warning: {}; retrying", failure.message.lines().next().unwrap_or("")));
+            }
+            tokio::time::sleep(pause_after(&headers)).await;
+        }
+    }
+
+    /// Sets `headers` to those of the response.
+    async fn attempt(&self, body: Bytes, headers: &mut HeaderMap) -> Result<PartialSuccess, Failure> {
+        let request = self.endpoint.request("POST", "/v1/logs");
+        let request = request.header(CONTENT_TYPE, "application/x-protobuf").header(CONTENT_ENCODING, "zstd");
+        let response =
+            self.endpoint.send(request.header(USER_AGENT, format!("outrigger-send/{}", crate::VERSION)), body).await?;
+        let status = response.status();
+        headers.clone_from(response.headers());
+        let body = self.endpoint.bytes(response).await?;
+        if status == StatusCode::OK {
+            return Ok(PartialSuccess::from_protobuf(&body));
+        }
+        let message = Status::from_protobuf(&body).map(|status| json!({ "message": status.message }));
+        let advice = match status {
+            StatusCode::NOT_FOUND => "\n  --otlp must be the OTLP/HTTP endpoint, usually on port 4318",
+            StatusCode::PAYLOAD_TOO_LARGE => {
+                "\n  `outrigger send` needs a collector.otlp.request_size of at least 4MiB"
+            }
+            _ => "",
+        };
+        let failure =
+            self.endpoint.refusal(status, &serde_json::from_slice(&body).or(message).unwrap_or_default(), advice);
+        let is_temporary = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT);
+        Err(if is_temporary { Failure::unavailable(failure.message) } else { failure })
+    }
+}

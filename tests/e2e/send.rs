@@ -1,0 +1,254 @@
+//! `outrigger send`: files, pipes, and following through rotations and restarts.
+
+use crate::endings::{balanced, stopped_cleanly};
+use crate::ways_in::{TRACE, found, now, start};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use rustix::process::{Pid, Signal, kill_process};
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+use testkit::api_client::search_all;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually, reserve_address};
+
+/// A running `outrigger send`.
+struct Sender(Child);
+
+impl Sender {
+    fn start(process: &OutriggerProcess, dir: &Path, arguments: &str) -> Sender {
+        let mut command = Command::new(binary_path());
+        command.args(["send", "--url", &process.web.to_string()]).args(arguments.split(' ')).current_dir(dir);
+        let printed = File::create(dir.join("printed.txt")).unwrap();
+        command.env("XDG_STATE_HOME", dir).env("TZ", "Asia/Seoul").stdin(Stdio::piped());
+        Sender(command.stdout(printed.try_clone().unwrap()).stderr(printed).spawn().unwrap())
+    }
+
+    /// Its exit code, and what it printed.
+    fn end(mut self, dir: &Path) -> (i32, String) {
+        (self.0.wait().unwrap().code().unwrap(), fs::read_to_string(dir.join("printed.txt")).unwrap())
+    }
+
+    #[track_caller]
+    fn stop(self, dir: &Path) {
+        kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
+        let (code, printed) = self.end(dir);
+        assert_eq!(code, 0, "{printed}");
+    }
+}
+
+impl Drop for Sender {
+    fn drop(&mut self) {
+        self.0.kill().and_then(|()| self.0.wait().map(drop)).unwrap_or_default();
+    }
+}
+
+fn gzip(text: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(text).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[test]
+fn files_keep_their_times_and_old_lines_are_reported() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let time = basics::Timestamp::from_seconds(now().0 / 1_000_000_000 - 48 * 3_600);
+    let in_seoul = time.saturating_add(Duration::from_secs(9 * 3_600)).to_string().replace('T', " ").replace('Z', "");
+    let crash = "Traceback (most recent call last):\n  File \"shop.py\", line 3, in pay\nKeyError: 'card'";
+    let shop = format!("2020-01-01 10:00:00,000 INFO old\n{in_seoul},000 INFO [trace_id={TRACE}] served\n{crash}\n");
+    fs::write(dir.path().join("shop.log.1.gz"), gzip(shop.as_bytes())).unwrap();
+    fs::write(
+        dir.path().join("edge.log"),
+        r#"{"service":"edge","time":"TIME","method":"GET","status":502}"#.replace("TIME", &time.to_string()),
+    )
+    .unwrap();
+
+    let (code, printed) = Sender::start(&process, dir.path(), "shop.log.1.gz none.log").end(dir.path());
+    assert!(code == 64 && printed.contains("none.log") && balanced(&process).received == 0, "{printed}");
+    let (code, printed) =
+        Sender::start(&process, dir.path(), "--attribute env=test shop.log.1.gz edge.log").end(dir.path());
+    for part in [
+        "raise collector.logs.retention",
+        "Sent 3 records from 6 lines.",
+        "1 rejected: time is older than the retention period",
+    ] {
+        assert!(code == 0 && printed.contains(part), "{printed}");
+    }
+    assert!(found(&process, "env=test", 3).iter().all(|record| record["time"] == time.to_string()));
+    found(&process, &format!("service=shop level=info trace_id={TRACE}"), 1);
+    assert_eq!(found(&process, "service=shop level=error exception.type=KeyError", 1)[0]["body"], crash);
+    found(&process, "service=edge level=error body.status>=500", 1);
+
+    let whole = gzip("whole line\n".repeat(100_000).as_bytes());
+    fs::write(dir.path().join("cut.gz"), &whole[..whole.len() / 2]).unwrap();
+    let (code, printed) = Sender::start(&process, dir.path(), "cut.gz").end(dir.path());
+    assert!(code == 65 && printed.contains("cannot read") && balanced(&process).stored > 1_000, "{printed}");
+    stopped_cleanly(process);
+}
+
+#[test]
+fn a_pipe_is_sent_while_it_is_open() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let mut sender = Sender::start(&process, dir.path(), "--service job -");
+    let mut input = sender.0.stdin.take().unwrap();
+    for count in 1..=2 {
+        input.write_all(b"same line\n").unwrap();
+        found(&process, "service=job same", count);
+    }
+    drop(input);
+    assert_eq!(sender.end(dir.path()).0, 0);
+    stopped_cleanly(process);
+}
+
+/// A program that writes numbered lines to `app.log`.
+struct Writer<'d> {
+    dir: &'d Path,
+    count: usize,
+}
+
+impl Writer<'_> {
+    fn write_to(&mut self, name: &str) {
+        let mut file = File::options().create(true).append(true).open(self.dir.join(name)).unwrap();
+        for _ in 0..100 {
+            self.count += 1;
+            file.write_all(format!("line {} {}\n", self.count, "x".repeat(self.count % 40)).as_bytes()).unwrap();
+        }
+    }
+
+    fn write(&mut self) {
+        self.write_to("app.log");
+    }
+
+    /// Rotates as logrotate does with `compress` and `delaycompress`.
+    fn rotate(&self, copies: bool) {
+        let path = |suffix: &str| self.dir.join(format!("app.log{suffix}"));
+        (2..9).rev().for_each(|number| {
+            fs::rename(path(&format!(".{number}.gz")), path(&format!(".{}.gz", number + 1))).unwrap_or_default()
+        });
+        if let Ok(text) = fs::read(path(".1")) {
+            fs::write(path(".2.gz"), gzip(&text)).unwrap();
+            File::open(path(".2.gz"))
+                .unwrap()
+                .set_modified(path(".1").metadata().unwrap().modified().unwrap())
+                .unwrap();
+            fs::remove_file(path(".1")).unwrap();
+        }
+        if copies { fs::copy(path(""), path(".1")).map(drop) } else { fs::rename(path(""), path(".1")) }.unwrap();
+        File::create(path("")).unwrap();
+        // The order of files is that of their times, whose clock ticks every few milliseconds.
+        std::thread::sleep(Duration::from_millis(20));
+    }
+
+    /// Waits until each line is stored, and checks that none is stored twice.
+    #[track_caller]
+    fn check(&self, process: &OutriggerProcess) {
+        let number =
+            |record: &serde_json::Value| record["body"].as_str().unwrap().split(' ').nth(1).unwrap().parse().unwrap();
+        let mut numbers: Vec<usize> = found(process, "line", self.count).iter().map(number).collect();
+        numbers.sort_unstable();
+        assert!(numbers.into_iter().eq(1..=self.count));
+    }
+}
+
+#[test]
+fn following_loses_and_repeats_nothing_through_rotations_and_restarts() {
+    for copies in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path(), "");
+        let (mut writer, follow) =
+            (Writer { dir: dir.path(), count: 0 }, || Sender::start(&process, dir.path(), "-f app.log"));
+        let sender = follow();
+        writer.write();
+        writer.check(&process);
+        assert_eq!(follow().end(dir.path()).0, 64, "a second follower would repeat everything");
+        for _ in 0..2 {
+            writer.write();
+            writer.rotate(copies);
+            if !copies {
+                // A worker that has not reopened its file yet.
+                writer.write_to("app.log.1");
+            }
+            writer.write();
+            writer.check(&process);
+        }
+        sender.stop(dir.path());
+        for _ in 0..3 {
+            writer.write();
+            writer.rotate(copies);
+        }
+        let sender = follow();
+        writer.check(&process);
+        writer.write();
+        writer.check(&process);
+        sender.stop(dir.path());
+        writer.write();
+        let sender = follow();
+        writer.check(&process);
+        sender.stop(dir.path());
+        stopped_cleanly(process);
+    }
+}
+
+#[test]
+fn following_loses_nothing_when_either_side_is_killed() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = ProcessPlan { otlp_http: reserve_address().ok(), ..ProcessPlan::in_dir(dir.path()) };
+    let (process, mut writer) =
+        (OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap(), Writer { dir: dir.path(), count: 0 });
+    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    writer.write();
+    writer.check(&process);
+    process.kill().unwrap();
+    writer.write();
+    eventually("the sender has a batch that it cannot send", || {
+        fs::read_to_string(dir.path().join("printed.txt")).unwrap().contains("retrying")
+    });
+    writer.rotate(false);
+    writer.write();
+    drop(sender);
+
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    eventually("all lines are stored", || {
+        let records = search_all(process.web, "line").unwrap().records;
+        records.iter().map(|record| record["body"].to_string()).collect::<std::collections::BTreeSet<_>>().len()
+            == writer.count
+    });
+    sender.stop(dir.path());
+    stopped_cleanly(process);
+}
+
+#[cfg(target_os = "linux")]
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn a_large_file_is_sent_in_under_64_mib() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path(), "");
+        let mut file = File::create(dir.path().join("large.log")).unwrap();
+        let lines: String =
+            (0..10_000).map(|order| format!("level=info msg=paid order={order} note={}\n", "x".repeat(60))).collect();
+        (0..200).for_each(|_| file.write_all(lines.as_bytes()).unwrap());
+        // One line without an end, and then one stack trace without an end.
+        file.write_all(&vec![b'y'; 100 << 20]).unwrap();
+        (0..1_000).for_each(|_| file.write_all("\n\tat a.B(B.java:1)".repeat(5_000).as_bytes()).unwrap());
+        let (mut sender, mut peak_kib) = (Sender::start(&process, dir.path(), "large.log"), 0);
+        while sender.0.try_wait().unwrap().is_none() {
+            let status = fs::read_to_string(format!("/proc/{}/status", sender.0.id())).unwrap_or_default();
+            let peak =
+                status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB")?.parse().ok());
+            peak_kib = peak.unwrap_or(peak_kib);
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        let (code, printed) = sender.end(dir.path());
+        println!("peak: {peak_kib} KiB");
+        assert!(code == 0 && (1..64 * 1_024).contains(&peak_kib), "{peak_kib} KiB\n{printed}");
+        assert!(balanced(&process).stored > 2_000_000);
+        stopped_cleanly(process);
+    }
+}
