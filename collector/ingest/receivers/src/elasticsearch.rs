@@ -54,7 +54,7 @@ where
     B::Error: Display,
 {
     let uri = request.uri().clone();
-    let path = if has_prefix(uri.path()) { uri.path().trim_start_matches(PREFIX) } else { uri.path() };
+    let path = uri.path().strip_prefix(PREFIX).filter(|_| has_prefix(uri.path())).unwrap_or(uri.path());
     let is_write = matches!(*request.method(), Method::POST | Method::PUT);
     let coding = coding_of(request.headers());
     let decoded = |index| percent_decode_str(index).decode_utf8_lossy();

@@ -1,12 +1,17 @@
 import{$n as e,An as t,Bn as n,En as r,Jn as i,Mn as a,On as o,Qn as s,Tn as c,bn as l,ct as u,dt as d,en as f,ft as p,gt as m,lt as h,on as g,pt as _,rt as v,un as y,ut as b,yn as x}from"./shared.js";import{t as S}from"./copy-text.js";import{n as C,r as w,t as T}from"./refused2.js";async function E(e){return n(`/ui/endpoints.json`,{},e)}var D=(e,t)=>e.has_credentials?t:``,O=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
 export OTEL_SERVICE_NAME=«checkout»
 ${D(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
-`)}`,k=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),A=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),j=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${D(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
+`)}`,k=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),A=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),j=e=>e.otlp_http.replace(`://`,`://${D(e,`outrigger:TOKEN@`)}`),M=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${D(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
-}'`},{name:`Go`,text:e=>`${O(e)}
+}'`},{name:`files`,text:e=>`export OUTRIGGER_URL=«${e.web}»
+${D(e,`export OUTRIGGER_TOKEN_FILE=«token.txt»
+`)}
+outrigger send «app.log app.log.1.gz»
+outrigger send -f «/var/log/nginx/access.log»
+journalctl -f -o json | outrigger send -`},{name:`Go`,text:e=>`${O(e)}
 go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
 
 exporter, err := autoexport.NewLogExporter(ctx)
@@ -34,7 +39,11 @@ cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tr
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
 let provider = SdkLoggerProvider::builder().with_batch_exporter(exporter).build();
-tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).init();`},{name:`Envoy`,collects:!0,text:e=>`access_log:
+tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).init();`},{name:`Elasticsearch`,collects:!0,text:e=>`# The URL for any client that writes with _bulk:
+«${j(e)}»
+
+curl «${j(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
+  -d '{"log.level": "error", "message": "payment timeout after 30s"}'`},{name:`Envoy`,collects:!0,text:e=>`access_log:
 - name: otlp
   typed_config:
     "@type": type.googleapis.com/envoy.extensions.access_loggers.open_telemetry.v3.OpenTelemetryAccessLogConfig
@@ -58,7 +67,13 @@ clusters:
       port: «${A(e.otlp_http)}»
       logs_uri: /v1/logs${e.has_credentials?`
       header: Authorization Bearer «TOKEN»`:``}${e.otlp_http.startsWith(`https`)?`
-      tls: on`:``}`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
+      tls: on`:``}`},{name:`Loki`,collects:!0,text:e=>`// Grafana Alloy. Other clients take the same URL.
+loki.write "outrigger" {
+  endpoint {
+    url = "«${e.otlp_http}»/loki/api/v1/push"${D(e,`
+    bearer_token = "«TOKEN»"`)}
+  }
+}`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
   otlphttp/outrigger:
     endpoint: «${e.otlp_http}»${e.has_credentials?`
     headers: { authorization: "Bearer «TOKEN»" }`:``}
@@ -66,4 +81,17 @@ clusters:
 service:
   pipelines:
     logs: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }
-    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`}],M=1e3,N=l({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${x(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),P=Date.now();function F(){m(N().title);let n=a(`endpoints`,E),l=a(`received`,async e=>{let[t,n,r]=await Promise.all([h(e),w(e),p(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=l.value?b(l.value.ledger):new Map,S=l.value?_(x,l.value.bucket):x,D=[...S.values()].reduce((e,t)=>e+t,0),O=i(null);l.value&&(O.current??=D===0),s(()=>{if(l.value?.bucket.is_read_only){c(r(`/ingest`),`replace`);return}if(D>0&&O.current){c(r(u(S),{since:`15m`}),`replace`);return}let e=setTimeout(l.again,M);return()=>clearTimeout(e)},[l.value,l.error]);let k=j.find(e=>e.name===t(`from`))??j.find(e=>e.name===`curl`),A=l.value?C(d(l.value.ledger.accounts),l.value.refused):[],F=e=>new URL(e).port,L=e=>g(`li`,{children:g(`a`,{href:o({from:e.name}),"aria-current":e===k?`true`:void 0,children:e.name})},e.name);return g(e,{children:[g(`div`,{class:`finding`,children:[g(`h1`,{children:D>0?N().another:N().title}),D===0&&g(`p`,{children:[N().then,` `,N().demo,` `,g(`code`,{children:`outrigger demo`})]})]}),g(`div`,{class:`send`,children:[g(`ul`,{class:`from`,children:[j.filter(e=>!e.collects).map(L),g(`li`,{children:g(`small`,{children:N().already})}),j.filter(e=>e.collects).map(L)]}),g(`section`,{children:[n.error&&g(f,{error:n.error,again:n.again}),n.value&&k&&g(I,{marked:k.text(n.value)}),n.value?.has_credentials&&g(`p`,{class:`remark`,children:[N().credential,` `,g(`code`,{children:`outrigger token new NAME --scope ingest`})]}),g(`div`,{class:`calm`,children:[g(`p`,{children:[g(`span`,{children:[g(`b`,{children:v(x.get(`logs`)??0)}),` `,N().records]}),g(`span`,{children:[g(`b`,{children:v(x.get(`spans`)??x.get(`traces`)??0)}),` `,N().spans]}),n.value&&g(`span`,{children:N().listening(F(n.value.otlp_grpc),F(n.value.otlp_http))})]}),g(`div`,{}),g(`ol`,{children:[g(`li`,{children:[y(P),`, `,N().since]}),g(`li`,{children:y(l.value?.at??P)})]})]}),A.length>0&&g(`div`,{class:`refused`,children:[g(`h2`,{children:[N().refused(A.reduce((e,t)=>e+t.requests,0)),` `,g(`span`,{children:N().mend})]}),g(T,{causes:A})]})]})]})]})}function I({marked:e}){return g(`div`,{class:`query-bar`,children:[g(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?g(`var`,{children:e},t):e)}),g(S,{value:e.replace(/[«»]/g,``)})]})}export{F as default};
+    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`},{name:`Prometheus`,collects:!0,text:()=>`# prometheus.yml
+scrape_configs:
+  - job_name: «node»
+    static_configs: [{ targets: ["«localhost:9100»"] }]
+
+# outrigger.yaml; then restart Outrigger
+collector:
+  scrape: { files: [prometheus.yml] }`},{name:`syslog`,collects:!0,text:e=>`# outrigger.yaml; then restart Outrigger
+collector:
+  syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [«10.0.0.0/8»] }]
+
+# /etc/rsyslog.d/outrigger.conf
+action(type="omfwd" target="«${k(e.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`},{name:`Zipkin`,collects:!0,text:e=>`# The URL for any Zipkin reporter:
+«${j(e)}»/api/v2/spans`}],N=1e3,P=l({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,files:`Log files`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${x(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,files:`로그 파일`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),F=Date.now();function I(){m(P().title);let n=a(`endpoints`,E),l=a(`received`,async e=>{let[t,n,r]=await Promise.all([h(e),w(e),p(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=l.value?b(l.value.ledger):new Map,S=l.value?_(x,l.value.bucket):x,D=[...S.values()].reduce((e,t)=>e+t,0),O=i(null);l.value&&(O.current??=D===0),s(()=>{if(l.value?.bucket.is_read_only){c(r(`/ingest`),`replace`);return}if(D>0&&O.current){c(r(u(S),{since:`15m`}),`replace`);return}let e=setTimeout(l.again,N);return()=>clearTimeout(e)},[l.value,l.error]);let k=M.find(e=>e.name===t(`from`))??M.find(e=>e.name===`curl`),A=l.value?C(d(l.value.ledger.accounts),l.value.refused):[],j=e=>new URL(e).port,I=e=>g(`li`,{children:g(`a`,{href:o({from:e.name}),"aria-current":e===k?`true`:void 0,children:e.name===`files`?P().files:e.name})},e.name);return g(e,{children:[g(`div`,{class:`finding`,children:[g(`h1`,{children:D>0?P().another:P().title}),D===0&&g(`p`,{children:[P().then,` `,P().demo,` `,g(`code`,{children:`outrigger demo`})]})]}),g(`div`,{class:`send`,children:[g(`ul`,{class:`from`,children:[M.filter(e=>!e.collects).map(I),g(`li`,{children:g(`small`,{children:P().already})}),M.filter(e=>e.collects).map(I)]}),g(`section`,{children:[n.error&&g(f,{error:n.error,again:n.again}),n.value&&k&&g(L,{marked:k.text(n.value)}),n.value?.has_credentials&&g(`p`,{class:`remark`,children:[P().credential,` `,g(`code`,{children:`outrigger token new NAME --scope ingest`})]}),g(`div`,{class:`calm`,children:[g(`p`,{children:[g(`span`,{children:[g(`b`,{children:v(x.get(`logs`)??0)}),` `,P().records]}),g(`span`,{children:[g(`b`,{children:v(x.get(`spans`)??x.get(`traces`)??0)}),` `,P().spans]}),n.value&&g(`span`,{children:P().listening(j(n.value.otlp_grpc),j(n.value.otlp_http))})]}),g(`div`,{}),g(`ol`,{children:[g(`li`,{children:[y(F),`, `,P().since]}),g(`li`,{children:y(l.value?.at??F)})]})]}),A.length>0&&g(`div`,{class:`refused`,children:[g(`h2`,{children:[P().refused(A.reduce((e,t)=>e+t.requests,0)),` `,g(`span`,{children:P().mend})]}),g(T,{causes:A})]})]})]})]})}function L({marked:e}){return g(`div`,{class:`query-bar`,children:[g(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?g(`var`,{children:e},t):e)}),g(S,{value:e.replace(/[«»]/g,``)})]})}export{I as default};

@@ -13,12 +13,12 @@ receivers:
       # Reads the formats of containerd, CRI-O and Docker, and joins the lines that the runtime split.
       - type: container
         max_log_size: 768KiB
-      # Joins a stack trace of Java, Python, Node.js, .NET or Go to the line before it.
+      # Joins a stack trace of Java, Python, Node.js, .NET, Go or Rust to the line before it.
       - type: recombine
         combine_field: body
         source_identifier: attributes["log.file.path"]
         is_first_entry: >-
-          not (body matches `^(\s|$|Caused by: |Traceback \(|During handling of |The above exception |goroutine \d+ |created by |[\w./*()-]+\.\w+\(.*\)$|[\w.$]+(Error|Exception)(: |$))`)
+          not (body matches `^(\s|$|Caused by: |Traceback \(|During handling of |The above exception |goroutine \d+ |created by |[\w./*()-]+\.\w+\(.*\)$|[\w.$]*(Error|Exception|Interrupt)(: |$)|([a-z_]\w*\.)+[A-Z]\w*: |stack backtrace:|note: run with |Node\.js v)`)
         force_flush_period: 1s
         max_log_size: 128KiB
       # The resource says the same.

@@ -8,6 +8,8 @@ import zipkin2.reporter.urlconnection.URLConnectionSender;
 
 /** Logs a failure with loki4j, and traces a failed call with Brave. Arguments: the URL of OTLP, and a trace id. */
 public class Clients {
+  // The reporter's factory has a deprecated overload.
+  @SuppressWarnings("deprecation")
   public static void main(String[] arguments) throws Exception {
     MDC.put("traceId", arguments[1]);
     LoggerFactory.getLogger("shop").error("payment failed", new IllegalStateException("no card"));

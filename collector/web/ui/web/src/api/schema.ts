@@ -1667,6 +1667,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/targets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Lists the scrape targets and their last errors */
+        get: operations["list_scrape_targets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/traces/search": {
         parameters: {
             query?: never;
@@ -2599,6 +2616,14 @@ export interface components {
             };
             /** Format: uint64 */
             received: number;
+            /**
+             * @description Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
+             *     `zipkin`, `syslog`, `scrape`, or `file` for `outrigger send`.
+             * @default {}
+             */
+            received_by_protocol: {
+                [key: string]: number;
+            };
             /** @description Refused requests, by reason. The senders still have the data. */
             refused: {
                 [key: string]: components["schemas"]["RefusedCount"];
@@ -2632,6 +2657,37 @@ export interface components {
         };
         ActiveAlerts: {
             alerts: components["schemas"]["ActiveAlert"][];
+        };
+        ActiveTarget: {
+            /** @description The labels before relabelling. */
+            discoveredLabels: {
+                [key: string]: string;
+            };
+            /** @enum {string} */
+            health: "up" | "down" | "unknown";
+            /** @description The labels that its series get. */
+            labels: {
+                [key: string]: string;
+            };
+            /** @description Why the last scrape failed, or why some of its samples are not stored; empty if all are. */
+            lastError: string;
+            /** Format: uint */
+            lastSamplesScraped: number;
+            /**
+             * Format: date-time
+             * @description Missing before the first scrape.
+             */
+            lastScrape?: string;
+            /**
+             * Format: double
+             * @description In seconds.
+             */
+            lastScrapeDuration: number;
+            scrapeInterval: string;
+            /** @description The name of the job. */
+            scrapePool: string;
+            scrapeTimeout: string;
+            scrapeUrl: string;
         };
         AddedSilence: {
             /**
@@ -5153,6 +5209,20 @@ export interface components {
             /** @description The traces that have this step. */
             traces: components["schemas"]["SideCounts"];
             work: string;
+        };
+        TargetList: {
+            activeTargets: components["schemas"]["ActiveTarget"][];
+            /** @description The errors of the configuration files and the files of targets. Their last valid contents stay in use. */
+            configErrors: string[];
+            /** @description Always empty: targets that relabelling has dropped are not kept. */
+            droppedTargets: {
+                [key: string]: string;
+            }[];
+        };
+        TargetsResponse: {
+            data: components["schemas"]["TargetList"];
+            /** @description Always `success`. */
+            status: string;
         };
         /** @description A result is incomplete when its job is not completed. */
         TempoProgress: {
@@ -9988,6 +10058,28 @@ export interface operations {
                     "application/json": components["schemas"]["PrometheusError"];
                 };
             };
+        };
+    };
+    list_scrape_targets: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The targets, for callers of their tenant and for those with scope admin. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TargetsResponse"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
         };
     };
     search_traces: {

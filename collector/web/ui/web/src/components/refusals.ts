@@ -5,10 +5,7 @@ type Remedy = [what: string, remedy: string];
 
 const text = texts<Record<string, Remedy>>({
   en: {
-    malformed: [
-      'Malformed request body',
-      'Send OTLP as protobuf or JSON, with the matching Content-Type. These ports accept no other format.',
-    ],
+    malformed: ['Malformed request body', 'Send the format that belongs to the path, with the matching Content-Type.'],
     too_large: [
       'Request too large',
       'Send smaller batches: lower OTEL_BLRP_MAX_EXPORT_BATCH_SIZE in the SDK, or the batch size in the OTel Collector.',
@@ -73,6 +70,11 @@ const text = texts<Record<string, Remedy>>({
       'Missing or invalid token',
       'Senders need a token with the ingest scope: outrigger token new NAME --scope ingest.',
     ],
+    rejected: ['Some records rejected', 'The other records of these requests are stored. The sender does not retry.'],
+    not_allowed: ['Syslog sender not allowed', 'Add its address to the allow list in collector.syslog.'],
+    tls: ['TLS handshake failed', 'Check that the sender uses TLS, and trusts this server’s certificate.'],
+    other_protocol: ['Wrong protocol for a syslog port', 'Check the sender’s port, and whether it should use TLS.'],
+    overload: ['Syslog messages dropped under load', 'Send syslog over TCP, which waits, or raise the tenant’s quota.'],
     record_too_large: ['Record too large', 'Truncate long bodies in the sender.'],
     too_many_attributes: ['Too many attributes', 'Group related values in one map attribute.'],
     too_deep: ['Values nested too deeply', 'Flatten them in the sender.'],
@@ -90,7 +92,7 @@ const text = texts<Record<string, Remedy>>({
     ],
   },
   ko: {
-    malformed: ['요청 본문 형식 오류', 'content-type에 맞는 protobuf 또는 JSON 형식의 OTLP로 보내세요.'],
+    malformed: ['요청 본문 형식 오류', '경로에 맞는 형식과 Content-Type으로 보내세요.'],
     too_large: [
       '요청 크기 초과',
       '배치 크기를 줄이세요. SDK는 OTEL_BLRP_MAX_EXPORT_BATCH_SIZE, OTel Collector는 batch 프로세서에서 설정합니다.',
@@ -137,6 +139,11 @@ const text = texts<Record<string, Remedy>>({
       '토큰이 없거나 잘못됨',
       'ingest 권한이 있는 토큰이 필요합니다: outrigger token new NAME --scope ingest',
     ],
+    rejected: ['일부 레코드 거부됨', '같은 요청의 나머지 레코드는 저장되었습니다. 클라이언트는 재시도하지 않습니다.'],
+    not_allowed: ['허용되지 않은 syslog 발신 주소', 'collector.syslog의 allow 목록에 주소를 추가하세요.'],
+    tls: ['TLS 핸드셰이크 실패', '클라이언트가 TLS를 사용하고 이 서버의 인증서를 신뢰하는지 확인하세요.'],
+    other_protocol: ['syslog 포트에 다른 프로토콜로 접속', '클라이언트의 포트와 TLS 사용 여부를 확인하세요.'],
+    overload: ['과부하로 syslog 메시지 폐기', '대기가 가능한 TCP로 보내거나 테넌트 할당량을 늘리세요.'],
     record_too_large: ['레코드 크기 초과', '클라이언트에서 긴 본문을 잘라서 보내세요.'],
     too_many_attributes: ['속성 개수 초과', '함께 쓰는 값은 하나의 맵 속성으로 묶으세요.'],
     too_deep: ['중첩 깊이 초과', '클라이언트에서 중첩을 줄이세요.'],

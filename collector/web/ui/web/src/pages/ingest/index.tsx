@@ -20,6 +20,7 @@ import { colourOf } from '../../components/services';
 import { tableOfSpans } from '../../components/spans';
 import { TimePicker } from '../../components/time-picker';
 import { CollectorTable } from './collectors';
+import { Targets } from './targets';
 import './ingest.css';
 
 const LOOK_MS = 5000;
@@ -40,6 +41,8 @@ const text = texts({
     dropped: 'Dropped',
     flight: 'In flight',
     retries: 'Retried',
+    protocols: 'Received by protocol',
+    protocolNames: { file: 'log files', scrape: 'scraping' } as Record<string, string>,
     signals: { logs: 'log records', spans: 'spans', traces: 'spans', metrics: 'metric points' } as Record<
       string,
       string
@@ -87,6 +90,8 @@ const text = texts({
     dropped: '폐기',
     flight: '처리 중',
     retries: '재전송',
+    protocols: '프로토콜별 수신',
+    protocolNames: { file: '로그 파일', scrape: '스크레이핑' } as Record<string, string>,
     signals: { logs: '로그 레코드', spans: '스팬', traces: '스팬', metrics: '메트릭 포인트' } as Record<string, string>,
     refused: '거부된 요청',
     refusedWhy: '데이터는 클라이언트에 남아 있음',
@@ -121,12 +126,13 @@ const text = texts({
 export default function Ingest() {
   useTitle(text().title);
   const { value, error, again } = useLoad('ledger', async (signal) => {
-    const [received, refused, bucket] = await Promise.all([
+    const [received, refused, bucket, targets] = await Promise.all([
       ledger(signal),
       refusedRequests(signal),
       collectors(signal),
+      get('/api/v1/targets', {}, signal),
     ]);
-    return { ...received, refused, bucket };
+    return { ...received, refused, bucket, targets: targets.data };
   });
   useEffect(() => {
     const next = setTimeout(again, LOOK_MS);
@@ -159,6 +165,7 @@ export default function Ingest() {
       {error && <ErrorNotice error={error} again={again} />}
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
       <Accounts accounts={value.accounts} />
+      <Protocols accounts={value.accounts} />
       {value.bucket.has_bucket && <CollectorTable collectors={value.bucket.collectors} />}
       {causes.length > 0 && (
         <section class="refusals">
@@ -174,6 +181,7 @@ export default function Ingest() {
           rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])}
         />
       )}
+      <Targets targets={value.targets} />
       <Advice />
       <Rules accounts={value.accounts} />
       <Storage
@@ -234,6 +242,30 @@ function Accounts({ accounts }: { accounts: Account[] }) {
         ))}
       </tbody>
     </table>
+  );
+}
+
+const PROTOCOL_NAMES: Record<string, string> = {
+  otlp: 'OTLP',
+  remote_write: 'remote write',
+  loki: 'Loki',
+  elasticsearch: 'Elasticsearch',
+  zipkin: 'Zipkin',
+};
+
+function Protocols({ accounts }: { accounts: Account[] }) {
+  const sums = new Map<string, number>();
+  for (const account of accounts.filter(({ tenant }) => tenant !== '_self')) {
+    for (const [protocol, records] of Object.entries(account.received_by_protocol ?? {}))
+      sums.set(protocol, (sums.get(protocol) ?? 0) + records);
+  }
+  if (sums.size === 0) return null;
+  const name = (protocol: string) => text().protocolNames[protocol] ?? PROTOCOL_NAMES[protocol] ?? protocol;
+  const shown = [...sums].sort((a, b) => b[1] - a[1]).map(([protocol, sum]) => `${name(protocol)} ${count(sum)}`);
+  return (
+    <p class="remark protocols">
+      {text().protocols}: {shown.join(' · ')}
+    </p>
   );
 }
 

@@ -25,6 +25,7 @@ const text = texts({
     demo: 'For sample data, run',
     another: 'Add a service',
     already: 'Existing agents',
+    files: 'Log files',
     records: 'log records',
     spans: 'spans',
     listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`,
@@ -39,6 +40,7 @@ const text = texts({
     demo: '샘플 데이터로 시작하려면 실행하세요:',
     another: '서비스 추가',
     already: '기존 에이전트 연동',
+    files: '로그 파일',
     records: '로그 레코드',
     spans: '스팬',
     listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 수신 대기 중`,
@@ -87,7 +89,7 @@ export default function Welcome() {
   const link = (one: (typeof senders)[number]) => (
     <li key={one.name}>
       <a href={hrefWith({ from: one.name })} aria-current={one === sender ? 'true' : undefined}>
-        {one.name}
+        {one.name === 'files' ? text().files : one.name}
       </a>
     </li>
   );

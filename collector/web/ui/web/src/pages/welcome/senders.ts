@@ -20,6 +20,10 @@ ${token(endpoints, 'export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«
 const host = (url: string) => new URL(url).hostname.replace(/^\[|\]$/g, '');
 const port = (url: string) => new URL(url).port || (url.startsWith('https') ? '443' : '80');
 
+/** For clients that know only Basic authentication. The name is ignored. */
+const withPassword = (endpoints: Endpoints) =>
+  endpoints.otlp_http.replace('://', `://${token(endpoints, 'outrigger:TOKEN@')}`);
+
 export const senders: Sender[] = [
   {
     name: 'curl',
@@ -31,6 +35,14 @@ export const senders: Sender[] = [
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
 }'`,
+  },
+  {
+    name: 'files',
+    text: (endpoints) => `export OUTRIGGER_URL=«${endpoints.web}»
+${token(endpoints, 'export OUTRIGGER_TOKEN_FILE=«token.txt»\n')}
+outrigger send «app.log app.log.1.gz»
+outrigger send -f «/var/log/nginx/access.log»
+journalctl -f -o json | outrigger send -`,
   },
   {
     name: 'Go',
@@ -85,6 +97,15 @@ let provider = SdkLoggerProvider::builder().with_batch_exporter(exporter).build(
 tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).init();`,
   },
   {
+    name: 'Elasticsearch',
+    collects: true,
+    text: (endpoints) => `# The URL for any client that writes with _bulk:
+«${withPassword(endpoints)}»
+
+curl «${withPassword(endpoints)}»/«checkout»/_doc -H 'content-type: application/json' \\
+  -d '{"log.level": "error", "message": "payment timeout after 30s"}'`,
+  },
+  {
     name: 'Envoy',
     collects: true,
     text: (endpoints) => `access_log:
@@ -117,6 +138,16 @@ clusters:
       logs_uri: /v1/logs${endpoints.has_credentials ? '\n      header: Authorization Bearer «TOKEN»' : ''}${endpoints.otlp_http.startsWith('https') ? '\n      tls: on' : ''}`,
   },
   {
+    name: 'Loki',
+    collects: true,
+    text: (endpoints) => `// Grafana Alloy. Other clients take the same URL.
+loki.write "outrigger" {
+  endpoint {
+    url = "«${endpoints.otlp_http}»/loki/api/v1/push"${token(endpoints, '\n    bearer_token = "«TOKEN»"')}
+  }
+}`,
+  },
+  {
     name: 'OTel Collector',
     collects: true,
     text: (endpoints) => `exporters:
@@ -127,6 +158,34 @@ service:
   pipelines:
     logs: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }
     traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`,
+  },
+  {
+    name: 'Prometheus',
+    collects: true,
+    text: () => `# prometheus.yml
+scrape_configs:
+  - job_name: «node»
+    static_configs: [{ targets: ["«localhost:9100»"] }]
+
+# outrigger.yaml; then restart Outrigger
+collector:
+  scrape: { files: [prometheus.yml] }`,
+  },
+  {
+    name: 'syslog',
+    collects: true,
+    text: (endpoints) => `# outrigger.yaml; then restart Outrigger
+collector:
+  syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [«10.0.0.0/8»] }]
+
+# /etc/rsyslog.d/outrigger.conf
+action(type="omfwd" target="«${host(endpoints.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`,
+  },
+  {
+    name: 'Zipkin',
+    collects: true,
+    text: (endpoints) => `# The URL for any Zipkin reporter:
+«${withPassword(endpoints)}»/api/v2/spans`,
   },
 ];
 
