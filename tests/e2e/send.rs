@@ -5,6 +5,7 @@ use crate::ways_in::{TRACE, found, now, start};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
@@ -95,10 +96,24 @@ fn a_pipe_is_sent_while_it_is_open() {
     let process = start(dir.path(), "");
     let mut sender = Sender::start(&process, dir.path(), "--service job -");
     let mut input = sender.0.stdin.take().unwrap();
-    for count in 1..=2 {
+    input.write_all(format!("{} INFO the next lines have my time\n", now()).as_bytes()).unwrap();
+    for count in 1..=3 {
         input.write_all(b"same line\n").unwrap();
         found(&process, "service=job same", count);
     }
+    // Docker's standard error does not wait for its busy standard output.
+    let mut write = |stream: &str, text: &str| {
+        let line =
+            json!({ "log": format!("{text}\n"), "stream": stream, "attrs": { "tag": "a" }, "time": now().to_string() });
+        input.write_all(format!("{line}\n").as_bytes()).unwrap();
+    };
+    write("stderr", "boom");
+    let is_sent = (0..100).any(|_| {
+        write("stdout", "busy");
+        std::thread::sleep(Duration::from_millis(100));
+        search_all(process.web, "boom tag=a").unwrap().records.len() == 1
+    });
+    assert!(is_sent);
     drop(input);
     assert_eq!(sender.end(dir.path()).0, 0);
     stopped_cleanly(process);
@@ -174,6 +189,11 @@ fn following_loses_and_repeats_nothing_through_rotations_and_restarts() {
             }
             writer.write();
             writer.check(&process);
+            if !copies {
+                // And one that reopens long after the others.
+                writer.write_to("app.log.1");
+                writer.check(&process);
+            }
         }
         sender.stop(dir.path());
         for _ in 0..3 {
@@ -191,6 +211,31 @@ fn following_loses_and_repeats_nothing_through_rotations_and_restarts() {
         sender.stop(dir.path());
         stopped_cleanly(process);
     }
+}
+
+#[test]
+fn files_that_begin_alike_are_told_apart() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let mut writer = Writer { dir: dir.path(), count: 0 };
+    let run = |writer: &mut Writer<'_>| {
+        fs::write(dir.path().join("app.log"), "banner\n".repeat(300)).unwrap();
+        writer.write();
+    };
+    for rotations in [0, 3] {
+        for _ in 0..rotations {
+            writer.write();
+            writer.rotate(false);
+            run(&mut writer);
+        }
+        if rotations == 0 {
+            run(&mut writer);
+        }
+        let sender = Sender::start(&process, dir.path(), "-f app.log");
+        writer.check(&process);
+        sender.stop(dir.path());
+    }
+    stopped_cleanly(process);
 }
 
 #[test]

@@ -214,7 +214,7 @@ fn client_libraries_deliver() {
     let shown = |span: &Value| format!("{} {} {} {}", span["service"], span["name"], span["kind"], span["status"]);
     let mut shown: Vec<String> = spans.iter().map(shown).collect();
     shown.sort();
-    assert_eq!(shown, [r#""bank" "charge" "server" "error""#, r#""cart" "pay" "client" "unset""#]);
+    assert_eq!(shown, [r#""bank" "charge" "server" "error""#, r#""cart" "pay" "client" null"#]);
     let trace = get(process.web, &format!("/api/v1/traces/{}", spans[0]["trace_id"].as_str().unwrap()), DEADLINE)
         .unwrap()
         .json()

@@ -7,6 +7,7 @@
 //!
 //! Start at [`Page`].
 
+use crate::limits::SENT_LABELS_MAX;
 use crate::protobuf::text;
 use crate::remote_write::NAME_LABEL;
 
@@ -217,7 +218,7 @@ fn label_list(list: &str) -> Option<Vec<(String, String)>> {
             Some(value) => quoted(value.trim_start()).map(|(value, after)| ((name, value), after))?,
             None => ((NAME_LABEL.to_owned(), name), after),
         };
-        labels.push(label);
+        (labels.len() < SENT_LABELS_MAX).then(|| labels.push(label))?;
         rest = if after.is_empty() { after } else { after.strip_prefix(',')?.trim_start() };
     }
     Some(labels)

@@ -154,6 +154,9 @@ const _: () = assert!(TRANSLATED_ATTRIBUTES_MAX < ATTRIBUTES_MAX as usize);
 /// Longest key that is made by joining the keys of nested objects. A deeper object is kept as its JSON.
 pub const FLATTENED_KEY_BYTES_MAX: usize = 128;
 
+/// Most labels of a Loki stream, whose entries are otherwise rejected, and of a series on a page, which otherwise fails.
+pub const SENT_LABELS_MAX: usize = 512;
+
 /// Longest name of an index, as in Elasticsearch; the rest is cut.
 pub const INDEX_BYTES_MAX: usize = 255;
 

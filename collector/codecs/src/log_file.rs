@@ -73,6 +73,8 @@ struct Lane {
     pieces: Option<(Entry, u64)>,
     /// The record that further lines may continue.
     pending: Option<(Entry, u64, Trace)>,
+    /// It has had a line since the last call of [`LogFile::flush_quiet`].
+    is_busy: bool,
 }
 
 impl LogFile {
@@ -114,6 +116,15 @@ impl LogFile {
         self.write_pending(first, out);
     }
 
+    /// Writes the record of a container's stream that has had no line since the last call, although the other stream may have.
+    pub fn flush_quiet(&mut self, out: &mut RequestBuilder) {
+        for lane in 0..self.lanes.len() {
+            if self.lanes.get_mut(lane).is_some_and(|lane| !std::mem::take(&mut lane.is_busy)) {
+                self.write_pending(lane, out);
+            }
+        }
+    }
+
     /// Writes all that is left at the end of the file.
     pub fn finish(&mut self, out: &mut RequestBuilder) {
         if !self.unfinished.0.is_empty() {
@@ -149,6 +160,7 @@ impl LogFile {
         self.counts.omitted_messages += u64::from(matches!(entry.wrapper, Wrapper::Journal { is_omitted: true, .. }));
 
         let Some(lane) = self.lanes.get_mut(entry.lane()) else { return };
+        lane.is_busy = true;
         let mut first_offset = offset;
         if let Some((earlier, offset)) = lane.pieces.take() {
             entry = Entry { text: earlier.text + &entry.text, time: earlier.time, ..entry };

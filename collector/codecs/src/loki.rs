@@ -62,15 +62,16 @@ pub fn from_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecE
         let stream = stream.bytes()?;
         let written = Fields::new(stream).next_numbered(stream::LABELS)?.map(|field| field.bytes()).transpose()?;
         let labels = Labels::parse(&text::lossy(written.unwrap_or_default()));
-        let level = labels.begin_stream(out);
+        labels.begin_stream(out);
+        let level = labels.level();
         let mut entries = Fields::new(stream);
         while let Some(entry) = entries.next_numbered(stream::ENTRIES)? {
             let entry = entry.bytes()?;
             match protobuf_entry(entry) {
-                Ok(record) => {
+                Ok(record) if !labels.are_too_many() => {
                     out.log(LogRecord { severity_text: level, ..record }, |out| protobuf_metadata(entry, out))
                 }
-                Err(_) => out.unreadable_record(),
+                Ok(_) | Err(_) => out.unreadable_record(),
             }
             out.check_size()?;
         }
@@ -86,20 +87,20 @@ struct JsonPush<'o> {
 
 impl JsonPush<'_> {
     fn stream(&mut self, reader: &mut JsonReader<'_>) -> Result<(), CodecError> {
-        let (mut labels, mut early_values) = (None, Vec::new());
+        let (mut stream, mut early_values) = (None, Vec::new());
         if !reader.begin_object()? {
             return Ok(());
         }
         while let Some(key) = reader.next_key()? {
-            match (&*key, &labels) {
-                (b"stream" | b"labels", _) => labels = Some(self.labels(reader)?),
-                (b"values" | b"entries", Some(labels)) => self.entries(reader, labels)?,
+            match (&*key, &stream) {
+                (b"stream" | b"labels", _) => stream = Some(self.labels(reader).map(|labels| self.begun(&labels))?),
+                (b"values" | b"entries", Some(level)) => self.entries(reader, level.as_deref())?,
                 (b"values" | b"entries", None) => early_values.push(reader.raw_value()?),
                 _ => reader.skip_value()?,
             }
         }
-        let labels = labels.unwrap_or_default();
-        early_values.into_iter().try_for_each(|values| self.entries(&mut JsonReader::new(values), &labels))
+        let level = stream.unwrap_or_else(|| self.begun(&Labels::default()));
+        early_values.into_iter().try_for_each(|values| self.entries(&mut JsonReader::new(values), level.as_deref()))
     }
 
     fn labels(&mut self, reader: &mut JsonReader<'_>) -> Result<Labels, CodecError> {
@@ -111,10 +112,18 @@ impl JsonPush<'_> {
         Ok(labels)
     }
 
-    fn entries(&mut self, reader: &mut JsonReader<'_>, labels: &Labels) -> Result<(), CodecError> {
-        let level = labels.begin_stream(self.out);
+    /// Begins a stream, and returns its level; `None` if its entries are to be rejected.
+    fn begun(&mut self, labels: &Labels) -> Option<String> {
+        labels.begin_stream(self.out);
+        (!labels.are_too_many()).then(|| labels.level().to_owned())
+    }
+
+    fn entries(&mut self, reader: &mut JsonReader<'_>, level: Option<&str>) -> Result<(), CodecError> {
         each_item(reader, |reader| {
-            self.entry(reader, level)?;
+            match level {
+                Some(level) => self.entry(reader, level)?,
+                None => reader.skip_value().map(|()| self.out.unreadable_record())?,
+            }
             self.out.check_size()
         })
     }

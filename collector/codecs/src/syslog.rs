@@ -83,13 +83,12 @@ pub(crate) fn write_process(process: &str, attributes: &mut Attributes<'_, '_>) 
     }
 }
 
-/// Restores the line breaks and tabs that rsyslog writes as `#012` and `#011`. `order #012` is left alone.
+/// Restores the line breaks and tabs that rsyslog writes as `#012` and `#011`.
+///
+/// It takes an indented or a blank line, as stack traces have them, since `#012` may also be a colour or a number.
 pub(crate) fn unescaped(text: &str) -> Cow<'_, str> {
-    let is_escape = |(at, _): (usize, &str)| {
-        let (before, after) = (text.get(..at).unwrap_or(""), text.get(at + 4..).unwrap_or(""));
-        !before.is_empty() && !before.ends_with(' ') && !after.starts_with(|next: char| next.is_ascii_digit())
-    };
-    if memchr::memchr(b'#', text.as_bytes()).is_none() || !text.match_indices("#012").any(is_escape) {
+    let has_lines = || ["#012#011", "#012#012", "#012  "].iter().any(|lines| text.contains(lines));
+    if memchr::memchr(b'#', text.as_bytes()).is_none() || !has_lines() {
         return Cow::Borrowed(text);
     }
     Cow::Owned(text.replace("#012", "\n").replace("#011", "\t").replace("#015", "\r"))

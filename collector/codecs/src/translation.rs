@@ -33,6 +33,8 @@ const ENVELOPE_BYTES: usize = 24;
 pub struct RequestBuilder {
     now: Timestamp,
     bytes_max: usize,
+    /// Its source never sends anything twice, so equal records are no retry.
+    is_new: bool,
     /// The records, each with its field number and length.
     records: Vec<u8>,
     record_count: usize,
@@ -68,6 +70,7 @@ impl RequestBuilder {
         RequestBuilder {
             now,
             bytes_max,
+            is_new: false,
             records: Vec::new(),
             record_count: 0,
             resources: BTreeMap::new(),
@@ -76,6 +79,11 @@ impl RequestBuilder {
             spare: Vec::new(),
             reader: LineReader::default(),
         }
+    }
+
+    /// Begins a request of lines from a file or a stream. It is never taken for the retry of another one with equal lines.
+    pub fn of_stream(now: Timestamp) -> RequestBuilder {
+        RequestBuilder { is_new: true, ..RequestBuilder::new(now, usize::MAX) }
     }
 
     /// The number of records so far.
@@ -147,10 +155,10 @@ impl RequestBuilder {
 
     /// Appends a log record.
     ///
-    /// A request with the bytes of an earlier one is taken for its retry. A record whose time is a whole second may well be
-    /// written twice, so it gets the time of receipt as its observed time.
+    /// A request with the bytes of an earlier one is taken for its retry. A record of a stream, or one whose time is a whole
+    /// second, may well be written twice, so it gets the time of receipt as its observed time.
     pub(crate) fn log(&mut self, record: LogRecord<'_>, attributes: impl FnOnce(&mut Attributes<'_, '_>)) {
-        let is_distinct = record.time.is_some_and(|time| time.0 % 1_000_000_000 != 0);
+        let is_distinct = !self.is_new && record.time.is_some_and(|time| time.0 % 1_000_000_000 != 0);
         let observed = (!is_distinct).then_some(self.now);
         self.record(record.body.len() + 24, |out| {
             let times = [(log_record::TIME_UNIX_NANO, record.time), (log_record::OBSERVED_TIME_UNIX_NANO, observed)];

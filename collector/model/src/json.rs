@@ -7,6 +7,7 @@
 use crate::Value;
 use crate::limits::STRUCTURED_BODY_DEPTH_MAX;
 use std::borrow::Cow;
+use wide::u8x16;
 
 /// White space of JSON.
 pub const WHITE: [char; 4] = [' ', '\t', '\n', '\r'];
@@ -132,7 +133,7 @@ impl<'t> Walk<'t> {
     }
 
     /// Reads a key and the colon after it, up to the value.
-    #[inline]
+    #[inline(always)]
     fn key(&mut self) -> Option<&'t str> {
         let key = self.string()?;
         self.white();
@@ -225,7 +226,7 @@ impl<'t> Walk<'t> {
     }
 
     /// Reads a string, and returns the text between its quotes.
-    #[inline]
+    #[inline(always)]
     fn string(&mut self) -> Option<&'t str> {
         self.take(b'"')?;
         let (start, bytes) = (self.at, self.text.as_bytes());
@@ -256,22 +257,19 @@ fn escape_length(bytes: &[u8]) -> Option<usize> {
 
 /// The offset of the first quote, backslash or control character.
 ///
-/// Tests eight bytes at a time in a register: most strings are shorter than a vector search takes to start.
+/// Tests 16 bytes at a time, inline: most strings are shorter than `memchr` takes to start.
 #[inline]
 pub fn plain_length(bytes: &[u8]) -> Option<usize> {
-    const ONES: u64 = u64::from_le_bytes([1; 8]);
-    // Sets the top bit of each byte below `bound`. Only the lowest such bit is exact.
-    let below = |word: u64, bound: u8| word.wrapping_sub(ONES * u64::from(bound)) & !word & (ONES << 7);
-    let (words, rest) = bytes.as_chunks::<8>();
-    for (index, word) in words.iter().enumerate() {
-        let word = u64::from_le_bytes(*word);
-        let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-        let found = equal(b'"') | equal(b'\\') | below(word, b' ');
+    let (lanes, rest) = bytes.as_chunks::<16>();
+    for (index, lane) in lanes.iter().enumerate() {
+        let lane = u8x16::from(*lane);
+        let is_control = lane.min(u8x16::splat(b' ' - 1)).simd_eq(lane);
+        let found = (lane.simd_eq(u8x16::splat(b'"')) | lane.simd_eq(u8x16::splat(b'\\')) | is_control).to_bitmask();
         if found != 0 {
-            return Some(index * 8 + found.trailing_zeros() as usize / 8);
+            return Some(index * 16 + found.trailing_zeros() as usize);
         }
     }
-    Some(words.len() * 8 + rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?)
+    Some(lanes.len() * 16 + rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?)
 }
 
 /// Resolves the escapes of a key or a [`string`] that [`members`] passed on.

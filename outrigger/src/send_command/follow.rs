@@ -1,12 +1,12 @@
 //! Follows files as they grow, and through rotation by renaming or by copying and truncating.
 //!
 //! A path has one file at a time. When that file has ended, the rotated files that are newer follow, and then the file at the path.
-//! A restart finds the saved position in whichever of them has it, and goes on in the same way.
+//! A renamed file stays open until the next rotation, for workers that reopen late. A restart finds the saved position in whichever of them has it, and goes on in the same way.
 //!
 //! Start at [`Follower::poll`].
 
 use super::positions::Position;
-use super::read::{Batcher, CHUNK_BYTES, PAUSE, Source, decoded, modified};
+use super::read::{Batcher, CHUNK_BYTES, PAUSE, Source, decoded, flush_quiet, modified};
 use super::rotation::{is_rotated, rotated_files};
 use crate::failure::Failure;
 use codecs::log_file::LogFile;
@@ -22,6 +22,8 @@ use xxhash_rust::xxh3::xxh3_64;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A file is recognised by this many of its first bytes.
 const HEAD_BYTES: usize = 1_024;
+/// Files may begin with the same banner, so this many of the last bytes that were read are compared too.
+const TAIL_BYTES: usize = 4_096;
 /// A renamed file has ended when its successor has lines, and it has got none for this long. Workers reopen one by one.
 const ROTATION_GRACE: Duration = Duration::from_secs(1);
 /// How many ended files are remembered, so that none is read twice.
@@ -31,6 +33,9 @@ const ENDED_MAX: usize = 64;
 pub(super) struct Follower {
     source: Source,
     current: Option<(Opened, LogFile)>,
+    /// The file that ended last.
+    previous: Option<(Opened, LogFile)>,
+    flushed_at: Instant,
     /// Where to resume, as long as no file is open.
     saved: Option<Position>,
     /// The ends of the files that were read to their ends, the last one last.
@@ -85,7 +90,9 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
-    for (_, lines) in followers.iter_mut().filter_map(|follower| follower.current.as_mut()) {
+    for (_, lines) in
+        followers.iter_mut().flat_map(|follower| follower.previous.iter_mut().chain(&mut follower.current))
+    {
         lines.flush(&mut out.records);
         out.counts.add(lines.take_counts());
     }
@@ -94,7 +101,8 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
 
 impl Follower {
     pub(super) fn new(source: Source, saved: Option<Position>) -> Follower {
-        Follower { source, current: None, saved, ended: VecDeque::new(), problem: String::new() }
+        let (ended, flushed_at) = (VecDeque::new(), Instant::now());
+        Follower { source, current: None, previous: None, flushed_at, saved, ended, problem: String::new() }
     }
 
     /// Where a restart must resume, once all records that were written are acknowledged.
@@ -105,6 +113,9 @@ impl Follower {
 
     /// Reads one chunk, or moves on to the next file. Returns false if there was nothing to do.
     fn poll(&mut self, out: &mut Batcher) -> bool {
+        if self.read_previous(out) {
+            return true;
+        }
         let polled = self.step(out).inspect_err(|error| {
             let problem = match error.kind() {
                 ErrorKind::NotFound => format!("waiting for {} to appear", self.source.path.display()),
@@ -115,6 +126,26 @@ impl Follower {
             }
         });
         polled.unwrap_or(false)
+    }
+
+    /// Reads what a worker has written to a renamed file after it had ended.
+    fn read_previous(&mut self, out: &mut Batcher) -> bool {
+        let Some((opened, lines)) = &mut self.previous else { return false };
+        let chunk = opened.read().ok().flatten();
+        let has_read = chunk.as_ref().is_some_and(|chunk| !chunk.is_empty());
+        let is_gone = chunk.is_none() || !has_read && opened.file.metadata().is_ok_and(|file| file.nlink() == 0);
+        lines.push(&chunk.unwrap_or_default(), &mut out.records);
+        if is_gone {
+            lines.finish(&mut out.records);
+        } else if opened.last_read.elapsed() >= PAUSE {
+            lines.flush(&mut out.records);
+        }
+        if has_read && let (Some(end), Ok(later)) = (self.ended.back_mut(), opened.position(opened.offset)) {
+            *end = Position { modified: end.modified, ..later };
+        }
+        out.counts.add(lines.take_counts());
+        self.previous.take_if(|_| is_gone);
+        has_read
     }
 
     fn step(&mut self, out: &mut Batcher) -> io::Result<bool> {
@@ -139,6 +170,7 @@ impl Follower {
             }
             Ok(Some(chunk)) => {
                 lines.push(&chunk, &mut out.records);
+                flush_quiet(lines, &mut self.flushed_at, out);
                 out.progress.inc(chunk.len() as u64);
                 out.counts.add(lines.take_counts());
                 return Ok(true);
@@ -159,13 +191,23 @@ impl Follower {
             Err(error) => return Err(error),
         };
         if has_ended {
-            let end = opened.position(opened.offset)?;
+            let mut end = opened.position(opened.offset)?;
+            // A truncated file's copy may lack its last lines, and may have the time of the truncation.
+            end.modified += i64::from(opened.is_at(&self.source.path));
             lines.finish(&mut out.records);
             self.ended.drain(..self.ended.len().saturating_sub(ENDED_MAX));
             self.ended.push_back(end);
         }
         out.counts.add(lines.take_counts());
-        self.current.take_if(|_| has_ended);
+        if has_ended {
+            let is_renamed = opened.unpacked.is_none() && !opened.is_at(&self.source.path);
+            if let Some((_, mut lines)) =
+                std::mem::replace(&mut self.previous, self.current.take().filter(|_| is_renamed))
+            {
+                lines.finish(&mut out.records);
+                out.counts.add(lines.take_counts());
+            }
+        }
         Ok(has_ended)
     }
 
@@ -189,9 +231,11 @@ impl Follower {
         }
         let since = self.ended.back().map_or(i64::MAX, |end| end.modified);
         let newer = rotated.iter().filter(|path| path.metadata().is_ok_and(|file| modified(&file).0 >= since));
-        let is_unread =
-            |opened: &Opened| !opened.head.is_empty() && !self.ended.iter().any(|end| opened.is_same_as(end));
-        newer.filter_map(|path| Opened::new(path).ok()).find(is_unread).map_or_else(|| Opened::new(path), Ok)
+        let is_unread = |(path, opened): &(&PathBuf, Opened)| {
+            !opened.head.is_empty() && !self.ended.iter().any(|end| opened.begins_like(end) && ends_at(path, end))
+        };
+        let unread = newer.filter_map(|path| Some((path, Opened::new(path).ok()?))).find(is_unread);
+        unread.map_or_else(|| Opened::new(path), |(_, opened)| Ok(opened))
     }
 }
 
@@ -199,7 +243,14 @@ impl Follower {
 fn find(position: &Position, mut paths: Vec<PathBuf>) -> Option<Opened> {
     paths.sort_by_cached_key(|path| path.metadata().is_ok_and(|file| file.ino() == position.inode));
     let opened = paths.iter().rev().filter_map(|path| Opened::new(path).ok());
-    opened.filter(|opened| opened.begins_like(position)).find_map(|opened| opened.skipped_to(position.offset))
+    opened.filter(|opened| opened.begins_like(position)).find_map(|opened| opened.skipped_to(position))
+}
+
+/// True for the file that ended at this position, or a copy of it.
+fn ends_at(path: &Path, end: &Position) -> bool {
+    let Some(mut opened) = Opened::new(path).ok().and_then(|opened| opened.skipped_to(end)) else { return false };
+    // A damaged archive has ended where it breaks off.
+    opened.read().ok().flatten().is_none_or(|more| more.is_empty())
 }
 
 impl Opened {
@@ -212,13 +263,20 @@ impl Opened {
         Ok(Opened { file, unpacked, head, tail: Vec::new(), offset: 0, last_read: Instant::now() })
     }
 
-    /// `None` if the file is shorter.
-    fn skipped_to(mut self, offset: u64) -> Option<Opened> {
+    /// `None` if the file is shorter, or has other bytes before the position.
+    fn skipped_to(mut self, position: &Position) -> Option<Opened> {
+        let mut tail = vec![0; position.tail_bytes.min(TAIL_BYTES)];
+        let start = position.offset.checked_sub(tail.len() as u64)?;
         let length = match &mut self.unpacked {
-            Some(text) => io::copy(&mut text.take(offset), &mut io::sink()).ok()?,
-            None => self.file.metadata().ok()?.len(),
+            Some(text) => {
+                let skipped = io::copy(&mut text.take(start), &mut io::sink()).ok()?;
+                text.read_exact(&mut tail).ok()?;
+                skipped + tail.len() as u64
+            }
+            None => self.file.read_exact_at(&mut tail, start).and_then(|()| self.file.metadata()).ok()?.len(),
         };
-        (length >= offset).then_some(Opened { offset, ..self })
+        let has_position = length >= position.offset && xxh3_64(&tail) == position.tail_xxh3;
+        has_position.then_some(Opened { offset: position.offset, tail, ..self })
     }
 
     /// The next bytes, which are none at its end; `None` if it was truncated.
@@ -236,7 +294,8 @@ impl Opened {
         if length > 0 {
             let known = (self.head.len() as u64).checked_sub(self.offset).and_then(|known| usize::try_from(known).ok());
             self.head.extend(chunk.iter().skip(known.unwrap_or(length)).take(HEAD_BYTES - self.head.len()));
-            self.tail = chunk[length.saturating_sub(HEAD_BYTES)..].to_vec();
+            self.tail.extend_from_slice(&chunk[length.saturating_sub(TAIL_BYTES)..]);
+            self.tail.drain(..self.tail.len().saturating_sub(TAIL_BYTES));
             (self.offset, self.last_read) = (self.offset + length as u64, Instant::now());
         }
         Ok(Some(chunk))
@@ -276,15 +335,14 @@ impl Opened {
         self.head.get(..position.head_bytes).is_some_and(|head| xxh3_64(head) == position.head_xxh3)
     }
 
-    /// True for the file that ended at this position, or a copy of it.
-    fn is_same_as(&self, end: &Position) -> bool {
-        self.head.len() == end.head_bytes && self.begins_like(end)
-    }
-
     fn position(&self, offset: u64) -> io::Result<Position> {
         let file = self.file.metadata()?;
+        let unwritten = usize::try_from(self.offset.saturating_sub(offset)).unwrap_or(usize::MAX);
+        let tail = &self.tail[..self.tail.len().saturating_sub(unwritten)];
         Ok(Position {
             offset,
+            tail_bytes: tail.len(),
+            tail_xxh3: xxh3_64(tail),
             head_bytes: self.head.len(),
             head_xxh3: xxh3_64(&self.head),
             inode: file.ino(),

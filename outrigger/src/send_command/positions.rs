@@ -7,13 +7,16 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// A place in a file, which is recognised by its first bytes after it was renamed, copied or compressed.
+/// A place in a file, which is recognised by its first bytes and by those before the place, also after it was renamed, copied or compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Position {
     /// In the uncompressed text.
     pub(super) offset: u64,
     pub(super) head_bytes: usize,
     pub(super) head_xxh3: u64,
+    /// 0 if the bytes before the offset are not known.
+    pub(super) tail_bytes: usize,
+    pub(super) tail_xxh3: u64,
     pub(super) inode: u64,
     /// When the file was last written, in nanoseconds since 1970.
     pub(super) modified: i64,

@@ -127,7 +127,7 @@ impl Source {
             false => Box::new(File::open(&self.path)?),
         };
         let chunks = chunks_of(out.progress.wrap_read(raw))?;
-        let mut stopped_at = None;
+        let (mut stopped_at, mut flushed_at) = (None, Instant::now());
         // Ctrl-C also reaches the writer of a pipe, whose last words are still to come.
         while stopped_at.is_none_or(|at: Instant| self.is_pipe() && at.elapsed() < PAUSE) {
             match chunks.recv_timeout(PAUSE) {
@@ -135,6 +135,7 @@ impl Source {
                 Err(RecvTimeoutError::Timeout) => lines.flush(&mut out.records),
                 Err(RecvTimeoutError::Disconnected) => break,
             }
+            flush_quiet(lines, &mut flushed_at, out);
             out.counts.add(lines.take_counts());
             if out.is_due() {
                 out.hand_over(Vec::new());
@@ -222,6 +223,14 @@ fn chunks_of(raw: impl Read + Send + 'static) -> io::Result<Receiver<io::Result<
     Ok(rx)
 }
 
+/// Once in each pause, writes a record that only the lines of a container's other stream have followed.
+pub(super) fn flush_quiet(lines: &mut LogFile, flushed_at: &mut Instant, out: &mut Batcher) {
+    if flushed_at.elapsed() >= PAUSE {
+        lines.flush_quiet(&mut out.records);
+        *flushed_at = Instant::now();
+    }
+}
+
 fn builder() -> RequestBuilder {
-    RequestBuilder::new(SystemClock::new().now(), usize::MAX)
+    RequestBuilder::of_stream(SystemClock::new().now())
 }

@@ -25,8 +25,8 @@ fn a_loggers_document_is_the_body_and_keeps_a_time_of_any_age() {
 #[test]
 fn a_shippers_envelope_is_opened() {
     check(
-        r#"{"message":" no card#012 at Pay(1)","fromhost":"web-1","priority":"err","timereported":"2027-01-15T07:59:00+00:00"}"#,
-        "07:59:00Z error {logs host.name=web-1} no card\n at Pay(1) {fromhost=web-1 priority=err stack of 2}",
+        r#"{"message":" no card#012#011at Pay(1)","fromhost":"web-1","priority":"err","timereported":"2027-01-15T07:59:00+00:00"}"#,
+        "07:59:00Z error {logs host.name=web-1} no card\n\tat Pay(1) {fromhost=web-1 priority=err stack of 2}",
     );
     check(
         r#"{"PROGRAM":"cart","PRIORITY":"warning","MESSAGE":"slow","FACILITY":"user","@timestamp":"2027-01-15T07:59:00+00:00"}"#,

@@ -28,6 +28,8 @@ pub(super) enum Wrapper {
     Container {
         is_stderr: bool,
         is_partial: bool,
+        /// The object that Docker writes for its log options `tag`, `labels` and `env`.
+        attributes: String,
     },
     Syslog {
         fields: Vec<(String, String)>,
@@ -76,8 +78,9 @@ impl Entry {
             }
             origin.describe(resource);
             match &self.wrapper {
-                Wrapper::Container { is_stderr, .. } => {
-                    resource.text("log.iostream", if *is_stderr { "stderr" } else { "stdout" })
+                Wrapper::Container { is_stderr, attributes, .. } => {
+                    resource.text("log.iostream", if *is_stderr { "stderr" } else { "stdout" });
+                    json::members(attributes, &mut |key, value| resource.json(&json::unescaped(key), value));
                 }
                 Wrapper::Journal { object, .. } => journal::describe(object, resource),
                 Wrapper::None | Wrapper::Syslog { .. } => {}
@@ -105,27 +108,32 @@ fn cri(line: &str) -> Option<Entry> {
     Some(Entry {
         time: Some(Timestamp::parse_rfc3339(time)?),
         text: parts.next().unwrap_or("").to_owned(),
-        wrapper: Wrapper::Container { is_stderr, is_partial: tag == "P" },
+        wrapper: Wrapper::Container { is_stderr, is_partial: tag == "P", attributes: String::new() },
         ..Entry::default()
     })
 }
 
 /// Reads `{"log":"text\n","stream":"stdout","time":"…"}`. Without the line break, the next line continues the text.
 fn docker(line: &str) -> Option<Entry> {
-    let (mut log, mut stream, mut time) = (None, None, None);
+    let (mut log, mut stream, mut time, mut attributes) = (None, None, None, "");
     json::members_while(line, &mut |key, value| {
-        *match key {
-            "log" => &mut log,
-            "stream" => &mut stream,
-            "time" => &mut time,
+        match key {
+            "log" => log = json::string(value),
+            "stream" => stream = json::string(value),
+            "time" => time = json::string(value),
+            "attrs" if value.starts_with('{') => attributes = value,
             _ => return false,
-        } = json::string(value);
+        }
         true
     })?;
     let text = json::unescaped(log?);
     Some(Entry {
         time: Timestamp::parse_rfc3339(time?),
-        wrapper: Wrapper::Container { is_stderr: is_stderr(stream?)?, is_partial: !text.ends_with('\n') },
+        wrapper: Wrapper::Container {
+            is_stderr: is_stderr(stream?)?,
+            is_partial: !text.ends_with('\n'),
+            attributes: attributes.to_owned(),
+        },
         text: text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text).to_owned(),
         ..Entry::default()
     })

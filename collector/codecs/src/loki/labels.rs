@@ -1,5 +1,6 @@
 //! The labels of a stream, and the service and level that they name.
 
+use crate::limits::SENT_LABELS_MAX;
 use crate::log_line::is_level_key;
 use crate::translation::{RequestBuilder, SERVICE_NAME};
 use model::{Level, json};
@@ -45,13 +46,18 @@ impl Labels {
 
     /// Adds a label. As in Loki, an empty value is the same as none.
     pub(super) fn push(&mut self, name: &str, value: &str) {
-        if !name.is_empty() && !value.is_empty() {
+        if !name.is_empty() && !value.is_empty() && !self.are_too_many() {
             self.0.push((name.to_owned(), value.to_owned()));
         }
     }
 
-    /// Makes the labels the resource of the following records, and returns the level that they name.
-    pub(super) fn begin_stream(&self, out: &mut RequestBuilder) -> &str {
+    /// True when further labels were left out.
+    pub(super) fn are_too_many(&self) -> bool {
+        self.0.len() > SENT_LABELS_MAX
+    }
+
+    /// Makes the labels the resource of the following records.
+    pub(super) fn begin_stream(&self, out: &mut RequestBuilder) {
         let value = |wanted: &&str| self.0.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
         // Clients write the labels of one stream in any order.
         let mut sorted: Vec<_> =
@@ -61,6 +67,10 @@ impl Labels {
             resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(value).unwrap_or(""));
             sorted.iter().for_each(|(name, value)| resource.text(name, value));
         });
+    }
+
+    /// The level that they name, if any.
+    pub(super) fn level(&self) -> &str {
         let level = self.0.iter().find(|(name, value)| is_level_key(name) && Level::parse(value).is_some());
         level.map_or("", |(_, value)| value)
     }

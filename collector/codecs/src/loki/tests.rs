@@ -81,6 +81,16 @@ fn streams_with_equal_labels_share_a_resource() {
 }
 
 #[test]
+fn a_stream_with_too_many_labels_costs_only_its_own_entries() {
+    let stream = |labels: &str| format!(r#"{{"labels":"{labels}","values":[["1","x"]],"values":[["2","y"]]}}"#);
+    let streams = [stream(&"a=1,".repeat(100_000)), stream("a=1")].join(",");
+    let mut out = builder();
+    from_json(format!(r#"{{"streams":[{streams}]}}"#).as_bytes(), &mut out).unwrap();
+    assert!(out.record_count() == 4 && out.bytes() < 10_000);
+    assert_eq!(stored(Signal::Logs, out).0.stream.len(), 2);
+}
+
+#[test]
 fn protobuf_labels_are_read_leniently() {
     for (labels, want) in [
         (r#"{app="shop", path="C:\\a \"b\", c"}"#, r#"{shop app=shop path=C:\a "b", c}"#),

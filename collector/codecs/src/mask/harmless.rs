@@ -4,25 +4,21 @@ use super::numbers::{UUID_BYTES, is_uuid};
 use super::pairs::{Pair, ends_with_word};
 use super::values::{SCHEMES, begins_pair};
 use super::{head, run_end, tail};
+use memchr::memmem;
 
 /// What programs write to say whether there is a secret.
 const FLAGS: [&str; 8] = ["true", "false", "yes", "no", "null", "nil", "none", "undefined"];
 
 /// Words that begin the reason of an error, and that no one would choose as a password.
-const REASONS: [&str; 58] = [
+const REASONS: [&str; 37] = [
     "already",
     "bad",
     "broken",
     "canceled",
     "cancelled",
     "cannot",
-    "connect",
-    "connection",
-    "context",
     "could",
-    "deadline",
     "denied",
-    "dial",
     "does",
     "empty",
     "eof",
@@ -30,37 +26,21 @@ const REASONS: [&str; 58] = [
     "exceeded",
     "expired",
     "failed",
-    "file",
     "forbidden",
-    "get",
     "i/o",
     "illegal",
     "incorrect",
     "insufficient",
-    "internal",
     "invalid",
     "is",
     "malformed",
     "mismatch",
     "missing",
     "must",
-    "network",
     "not",
-    "open",
-    "operation",
-    "permission",
-    "post",
-    "read",
     "refused",
-    "request",
     "required",
-    "resource",
     "revoked",
-    "rpc",
-    "secrets",
-    "signature",
-    "status",
-    "the",
     "timed",
     "timeout",
     "too",
@@ -69,6 +49,40 @@ const REASONS: [&str; 58] = [
     "unexpected",
     "unknown",
 ];
+
+/// Words that begin a reason too, but that a passphrase might begin with.
+const SUBJECTS: [&str; 21] = [
+    "connect",
+    "connection",
+    "context",
+    "deadline",
+    "dial",
+    "file",
+    "get",
+    "internal",
+    "network",
+    "open",
+    "operation",
+    "permission",
+    "post",
+    "read",
+    "request",
+    "resource",
+    "rpc",
+    "secrets",
+    "signature",
+    "status",
+    "the",
+];
+
+/// One of these is in a sentence that introduces an error.
+const FAILURES: [&str; 8] = ["fail", "error", "cannot", "can't", "could not", "couldn't", "unable", "invalid"];
+/// How far before the key it may be.
+const SENTENCE_BYTES: usize = 96;
+
+/// The folders in the root of a Unix system.
+const TOP_FOLDERS: [&str; 13] =
+    ["Users", "app", "data", "etc", "home", "media", "mnt", "opt", "root", "srv", "tmp", "usr", "var"];
 
 /// Keys whose values people choose, so that any word may be one.
 const CHOSEN: [&str; 14] = [
@@ -122,9 +136,8 @@ fn is_one_of(word: &[u8], words: &[&str]) -> bool {
 /// True for the variables of a shell, as sudo logs them. ODBC has `PWD` too, but its value is no path.
 fn is_working_directory(path: &[u8], value: &[u8]) -> bool {
     let key = path.rsplit(|byte| *byte == b'.').next().unwrap_or(path);
-    let top = value.strip_prefix(b"/").map(|rest| head(rest, run_end(rest, 0, |byte| byte != b'/')));
-    matches!(key, b"PWD" | b"OLDPWD")
-        && top.is_some_and(|top| top == b"Users" || top.iter().all(u8::is_ascii_lowercase))
+    let top = value.strip_prefix(b"/").and_then(|rest| rest.split(|byte| *byte == b'/').next());
+    matches!(key, b"PWD" | b"OLDPWD") && (value == b"/" || top.is_some_and(|top| is_one_of(top, &TOP_FOLDERS)))
 }
 
 /// True for a name such as `shop-tls`. kube-state-metrics and cert-manager name a Secret in the label `secret`.
@@ -134,6 +147,7 @@ fn is_object_name(value: &[u8]) -> bool {
             && word.iter().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
     };
     value.first().is_some_and(u8::is_ascii_lowercase)
+        && value.iter().any(|byte| b"-./".contains(byte))
         && value.split(|byte| b"-./".contains(byte)).all(is_word)
         && !value.windows(UUID_BYTES).any(is_uuid)
 }
@@ -161,6 +175,11 @@ fn is_reason(text: &[u8], pair: &Pair, start: usize) -> bool {
         && word.iter().all(u8::is_ascii_lowercase)
         && !is_one_of(word, &SCHEMES);
     let is_generated = key.is_ascii() && !CHOSEN.iter().any(|chosen| ends_with_word(key, chosen));
-    is_one_of(word.strip_suffix(b":").unwrap_or(word), &REASONS) && (has_more || is_in_sentence)
-        || is_in_sentence && has_more && (is_cause || is_english && is_generated)
+    let sentence = tail(before, before.len().saturating_sub(SENTENCE_BYTES)).to_ascii_lowercase();
+    let is_in_error = is_in_sentence && FAILURES.iter().any(|word| memmem::find(&sentence, word.as_bytes()).is_some());
+    let first = word.strip_suffix(b":").unwrap_or(word);
+    is_one_of(first, &REASONS) && (has_more || is_in_sentence)
+        || has_more && is_one_of(first, &SUBJECTS) && (is_generated || is_in_error)
+        || has_more && is_in_error && (is_cause || is_english) && is_generated
+        || has_more && is_in_error && is_cause && ends_with_word(key, "credentials")
 }

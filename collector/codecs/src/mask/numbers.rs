@@ -161,13 +161,15 @@ fn grouped_resident_end(text: &[u8], date: &[u8], date_end: usize) -> Option<usi
     })
 }
 
-/// True for 13 digits with the check digit of EAN-13, and without the one that a person born before 2000 would have.
+/// True for 13 digits with the check digit of EAN-13 that are unlikely to be a person's: the birth would be in the future, or the
+/// prefix is that of Korean products, and the check digit of a resident number is wrong.
 fn is_barcode(digits: &[u8]) -> bool {
     let sum = |weights: &[u32]| {
         digits.iter().zip(weights).map(|(digit, weight)| u32::from(digit - b'0') * weight).sum::<u32>()
     };
     let remainder = sum(&[2, 3, 4, 5, 6, 7, 8, 9, 2, 3, 4, 5]) % 11;
     let of_resident = match digits.get(6) {
+        Some(b'1' | b'2' | b'5' | b'6') if !digits.starts_with(b"880") => return false,
         Some(b'1' | b'2') => (11 - remainder) % 10,
         Some(b'5' | b'6') => (13 - remainder) % 10,
         // A number that was issued since October 2020 has none.

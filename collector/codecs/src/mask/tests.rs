@@ -245,6 +245,9 @@ fn in_doubt_a_value_is_masked() {
         "password: «context»",
         r#"sent token: "«expired»" twice, sent token: «bearer opensesame» twice, password=«invalid» for kim"#,
         "UID=kim;PWD=«/k3Jd9»;",
+        "UID=kim;PWD=«//k3Jd9»;PWD=«/a/k3Jd9»;",
+        "new password: «open» sesame, db password: «secrets», using token: «qwhzkdlemxpa» for login",
+        "login failed for password: «hunter:» wrong, user «9001015100007» joined",
         "secret=«shop-tls» 주민등록번호 «8801051234565»",
     ]);
     check_with(&MaskRule::new(&Preset::ALL, &["is_hiv_positive"], &[]).unwrap(), r#"{"is_hiv_positive":‹true›}"#);

@@ -401,6 +401,7 @@ impl<'a> JsonReader<'a> {
         string.extend_from_slice(plain);
         let mut is_replaced = self.escape(string)?;
         loop {
+            self.copy_short_runs(string);
             let start = self.at;
             let stop = self.pass_plain()?;
             string.extend_from_slice(self.text.get(start..self.at).unwrap_or_default());
@@ -412,6 +413,21 @@ impl<'a> JsonReader<'a> {
         }
         self.replaced_texts = self.replaced_texts.saturating_add(u32::from(is_replaced));
         Ok(None)
+    }
+
+    /// Copies short texts between escaped quotes, which are most of a JSON line within a string. A copy of fixed length needs no call.
+    #[inline]
+    fn copy_short_runs(&mut self, string: &mut Vec<u8>) {
+        while let Some(window) = self.text.get(self.at..).and_then(<[u8]>::first_chunk::<32>)
+            && let Some(plain) = model::json::plain_length(window)
+            && let Some([b'\\', b'"', ..]) = window.get(plain..)
+        {
+            let end = string.len() + plain;
+            string.extend_from_slice(window);
+            string.truncate(end);
+            string.push(b'"');
+            self.at += plain + 2;
+        }
     }
 
     /// Skips unescaped characters up to a quote or backslash, which is returned.

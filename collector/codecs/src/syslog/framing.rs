@@ -5,8 +5,8 @@
 
 use crate::limits::LINE_BYTES_MAX;
 
-/// The longest start of a message: `524288 <191>`.
-const START_BYTES_MAX: usize = 12;
+/// The longest start of a message: `99999999 <191>`.
+const START_BYTES_MAX: usize = 14;
 
 /// The bytes of a stream that are not yet messages.
 #[derive(Debug, Default)]
@@ -15,6 +15,8 @@ pub struct Framer {
     start: usize,
     /// No message ends within this many bytes after `start`.
     searched: usize,
+    /// What is left of a counted message that is too long for one record.
+    counted_rest: usize,
 }
 
 /// What a text begins with.
@@ -49,8 +51,12 @@ impl Framer {
 
     /// The next message that is known to be complete.
     pub fn next_message(&mut self) -> Option<&[u8]> {
-        let (skipped, length) = match start_of(self.pending()) {
-            Start::Counted { prefix_bytes, bytes } => (prefix_bytes, bytes),
+        let (skipped, length) = match self.next_start() {
+            Start::Counted { prefix_bytes, bytes } => {
+                let length = bytes.min(LINE_BYTES_MAX);
+                (self.pending().len() >= prefix_bytes + length).then(|| self.counted_rest = bytes - length)?;
+                (prefix_bytes, length)
+            }
             Start::Priority => (0, self.terminated_length(true)?),
             Start::Other => (0, self.terminated_length(false)?),
             Start::Unknown => return None,
@@ -61,18 +67,25 @@ impl Framer {
     /// The last message, if the sender has paused after a line break.
     pub fn after_pause(&mut self) -> Option<&[u8]> {
         let pending = self.pending();
-        let is_counted = matches!(start_of(pending), Start::Counted { .. });
+        let is_counted = matches!(self.next_start(), Start::Counted { .. });
         (pending.ends_with(b"\n") && !is_counted).then_some(())?;
         self.take(0, pending.len())
     }
 
     /// All that is left when the stream has ended.
     pub fn rest(&mut self) -> &[u8] {
-        let skipped = match start_of(self.pending()) {
+        let skipped = match self.next_start() {
             Start::Counted { prefix_bytes, .. } => prefix_bytes,
             Start::Priority | Start::Other | Start::Unknown => 0,
         };
         self.take(skipped, self.pending().len() - skipped).unwrap_or_default()
+    }
+
+    fn next_start(&self) -> Start {
+        match self.counted_rest {
+            0 => start_of(self.pending()),
+            bytes => Start::Counted { prefix_bytes: 0, bytes },
+        }
     }
 
     fn take(&mut self, skipped: usize, length: usize) -> Option<&[u8]> {
@@ -117,7 +130,7 @@ fn start_of(text: &[u8]) -> Start {
         ([_] | [_, _] | [_, _, _], [b'>', ..]) if count.is_empty() => Start::Priority,
         ([_] | [_, _] | [_, _, _], [b'>', ..]) => {
             let bytes = str::from_utf8(count).ok().and_then(|count| count.parse().ok());
-            let bytes = bytes.filter(|bytes| (1..=LINE_BYTES_MAX).contains(bytes));
+            let bytes = bytes.filter(|bytes| *bytes > 0);
             bytes.map_or(Start::Other, |bytes| Start::Counted { prefix_bytes: count.len() + 1, bytes })
         }
         _ => Start::Other,

@@ -71,7 +71,7 @@ fn the_line_breaks_of_rsyslog_are_restored() {
         "error {syslog 10.0.0.9} failed\njava.io.IOException: full\n\tat a.B(B.java:1) \
          {exception.type=java.io.IOException exception.message=full stack of 2}",
     );
-    check("<11>order #012 and ticket#0123", "error {syslog 10.0.0.9} order #012 and ticket#0123");
+    check("<11>order #012, PR#012 in color#012abc", "error {syslog 10.0.0.9} order #012, PR#012 in color#012abc");
 }
 
 #[test]
@@ -117,6 +117,9 @@ fn an_endless_message_is_cut_into_records() {
     let stream = format!("<11>{}\n<12>next\n", "x".repeat(LINE_BYTES_MAX));
     let lengths: Vec<usize> = framed(stream.as_bytes(), 50_000).iter().map(String::len).collect();
     assert_eq!(lengths, [LINE_BYTES_MAX, 5, 9]);
+    let stream = format!("{} <11>{}8 <12>next8 <12>last", 2 * LINE_BYTES_MAX + 4, "x".repeat(2 * LINE_BYTES_MAX));
+    let lengths: Vec<usize> = framed(stream.as_bytes(), 50_000).iter().map(String::len).collect();
+    assert_eq!(lengths, [LINE_BYTES_MAX, LINE_BYTES_MAX, 4, 8, 8]);
 }
 
 proptest! {

@@ -5,6 +5,7 @@
 
 mod handshake;
 
+use crate::limits::BULK_REASONS_MAX;
 use crate::otlp_http::coding_of;
 use crate::receiver::{ReceiverState, ReplyBody};
 use crate::refused_requests::with_message;
@@ -107,8 +108,16 @@ fn bulk_reply(items: &[Item], receipt: &Receipt) -> Response<ReplyBody> {
     let (of_other, has_errors) =
         (failed(NO_DOCUMENT).to_string(), is_rejected || items.iter().any(|item| !item.is_record));
     let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
+    let mut failures = 0;
     for item in items {
-        body.extend(["{\"", item.action.name(), "\":", if item.is_record { &of_record } else { &of_other }, "},"]);
+        let is_failure = is_rejected || !item.is_record;
+        failures += usize::from(is_failure);
+        let outcome = match item.is_record {
+            _ if is_failure && failures > BULK_REASONS_MAX => r#"{"status":400,"error":{}}"#,
+            true => &of_record,
+            false => &of_other,
+        };
+        body.extend(["{\"", item.action.name(), "\":", outcome, "},"]);
     }
     body.pop();
     json_reply(StatusCode::OK, body + "]}")

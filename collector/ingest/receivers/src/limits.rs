@@ -49,6 +49,8 @@ pub(crate) const ATTEMPT_PAUSE_MAX: Duration = Duration::from_secs(1);
 pub(crate) const TRANSLATION_QUARTERS: [usize; 2] = [5, 32];
 /// What a translation may take in addition.
 pub(crate) const TRANSLATION_SPARE_BYTES: usize = 16 * 1024;
+/// Most items of a bulk response that give a reason for their failure; further ones only have their status.
+pub(crate) const BULK_REASONS_MAX: usize = 100;
 /// Syslog messages are admitted together once they have this size, or the first of them this age.
 pub(crate) const SYSLOG_BATCH_BYTES: usize = 256 * 1024;
 /// See [`SYSLOG_BATCH_BYTES`]. A sender that pauses for this long has also ended its message.

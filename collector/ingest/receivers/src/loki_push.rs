@@ -1,6 +1,6 @@
 //! Loki's push API: `POST /loki/api/v1/push`, answered with 204.
 //!
-//! JSON may have any content coding. Protobuf is always in Snappy's block format, usually without a header that says so.
+//! A body has one content coding. For protobuf it is Snappy's block format, unless a header names another.
 
 use crate::otlp_http::coding_of;
 use crate::receiver::{ReceiverState, ReplyBody};
@@ -32,7 +32,8 @@ where
     // As in Loki, a request without a type is protobuf. The type that curl gives by default is not.
     let is_protobuf =
         matches!(media_type(headers).as_str(), "" | "application/x-protobuf" | "application/octet-stream");
-    let is_snappy = headers.get(CONTENT_ENCODING).map_or(is_protobuf, |name| name == "snappy");
+    let is_snappy =
+        headers.get(CONTENT_ENCODING).filter(|name| *name != "identity").map_or(is_protobuf, |name| name == "snappy");
     let coding = if is_snappy { Some(Coding::Snappy) } else { coding_of(headers) };
     let translate = |body: &[u8], out: &mut _| match is_protobuf {
         true => loki::from_protobuf(body, out),

@@ -160,7 +160,7 @@ impl Context {
     /// Adds a message to a batch, which it begins if there is none.
     fn add(&self, message: &[u8], peer: &str, batch: &mut Option<Batch>) {
         let now = || self.receiver.shared.ingest(Telemetry::Logs).now();
-        let new = || Batch { records: RequestBuilder::new(now(), usize::MAX), due: Instant::now() + SYSLOG_LINGER };
+        let new = || Batch { records: RequestBuilder::of_stream(now()), due: Instant::now() + SYSLOG_LINGER };
         codecs::syslog::write(message, peer, self.settings.zone, &mut batch.get_or_insert_with(new).records);
     }
 

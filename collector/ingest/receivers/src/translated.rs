@@ -13,7 +13,7 @@ use crate::limits::{ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SENDER_WAIT, TRANSLATI
 use crate::otlp_http::content_length;
 use crate::receiver::{ReceiveError, Receiver, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
-use basics::{ErrorClass, Reservation, TenantId};
+use basics::{ErrorClass, MemoryBudget, Reservation, TenantId};
 use bytes::Bytes;
 use codecs::CodecError;
 use codecs::inflate::Coding;
@@ -49,6 +49,11 @@ pub(crate) struct Translated {
 pub struct SubmitError(ReceiveError);
 
 impl Receiver {
+    /// The memory that all ingestion shares.
+    pub fn budget(&self) -> &MemoryBudget {
+        self.shared.ingest(Telemetry::Metrics).budget()
+    }
+
     /// Admits samples in the format of remote write 1.0 as a scrape of the caller's, and waits out an overload for up to
     /// `within`. The reservation covers the message.
     ///

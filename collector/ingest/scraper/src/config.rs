@@ -222,11 +222,17 @@ fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, Located
     // Rules may turn anything into an address, as they do for the blackbox exporter.
     let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
     if let Some(address) = addresses.find(|address| address.contains('/')) {
+        let address = without_password(address);
         return Err(
             node.error(format!("the target {address:?} must be HOST:PORT; set scheme and metrics_path for the rest"))
         );
     }
     Ok(Job { settings: Arc::new(settings), groups, files })
+}
+
+/// An address as an error may show it.
+pub(crate) fn without_password(address: &str) -> String {
+    address.rsplit_once('@').map_or_else(|| address.to_owned(), |(_, host)| format!("…@{host}"))
 }
 
 fn check_keys(job: &Node) -> Result<(), LocatedError> {

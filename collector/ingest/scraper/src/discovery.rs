@@ -69,6 +69,7 @@ impl Discovery {
                     match Target::new(job.settings.clone(), labels) {
                         Ok(target) => found.targets.extend(target.filter(|target| known.insert(target.identity()))),
                         Err(error) => {
+                            let address = config::without_password(address);
                             found.errors.push(format!("job {:?}, target {address:?}: {error}", job.settings.name))
                         }
                     }

@@ -4,8 +4,9 @@
 //! would store.
 //!
 //! Always true:
-//! - a page is stored whole or not at all, and `up` says which;
-//! - a series that leaves its page, or whose target leaves the configuration, is marked stale;
+//! - `up` is 1 only if the whole page was read, and none of its requests was refused;
+//! - a series that leaves its page, or whose target leaves the configuration, is marked stale. If an overload refuses the
+//!   marker, the series ends by itself after five minutes;
 //! - a file with errors changes nothing while the collector runs.
 //!
 //! Start at [`Scraper::run`]. `config` and `discovery` find the targets, and `scrape` is the loop of each.
@@ -76,10 +77,10 @@ impl Scraper {
         let caller =
             Caller { tenant: tenant.clone(), name: "scraper".into(), ..Caller::local(([127, 0, 0, 1], 0).into()) };
         let context = Context {
+            budget: receiver.budget().fair_share(),
             receiver,
             caller,
             clock: environment.clock.clone(),
-            budget: environment.budget.fair_share(),
             seed: environment.salt_seed,
             turns: Semaphore::new(SCRAPES_AT_ONCE_MAX),
         };

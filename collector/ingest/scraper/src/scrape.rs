@@ -131,7 +131,7 @@ impl Scrapes {
         &mut self,
         mut scraped: Scraped,
         time: Timestamp,
-        report: [f64; REPORT.len()],
+        mut report: [f64; REPORT.len()],
     ) -> Result<(), String> {
         let time_ms = millis(time);
         self.cache.end_round(time_ms, &mut scraped.samples);
@@ -153,7 +153,11 @@ impl Scrapes {
             {
                 push_sample(labels, (time_ms, value), None, &mut request);
             }
-            outcome = outcome.and(self.submit(std::mem::take(&mut request), end).await);
+            let submitted = self.submit(std::mem::take(&mut request), end).await;
+            if submitted.is_err() && report[0] > 0.0 {
+                report[0] = 0.0;
+            }
+            outcome = outcome.and(submitted.and_then(|rejection| rejection.map_or(Ok(()), Err)));
             if is_last {
                 break;
             }
@@ -165,7 +169,8 @@ impl Scrapes {
         outcome
     }
 
-    async fn submit(&self, request: Vec<u8>, end: Instant) -> Result<(), String> {
+    /// Returns why some samples were rejected, if any were.
+    async fn submit(&self, request: Vec<u8>, end: Instant) -> Result<Option<String>, String> {
         let Context { receiver, caller, budget, .. } = &*self.context;
         let limits = service::BodyLimits { budget: budget.clone(), bytes_max: u64::MAX };
         let refused = |error: &dyn std::fmt::Display| format!("samples are not stored: {error}");
@@ -175,7 +180,7 @@ impl Scrapes {
             .submit_scrape(caller, (request.into(), reservation), within)
             .await
             .map_err(|error| refused(&error))?;
-        if receipt.rejected == 0 { Ok(()) } else { Err(receipt.message) }
+        Ok((receipt.rejected > 0).then_some(receipt.message))
     }
 }
 

@@ -293,6 +293,7 @@ fn a_metric_may_name_a_kubernetes_secret() {
         crate::remote_write::write::push_sample(&labels, (1, 1.0), None, &mut request);
         masked(RequestForm::RemoteWrite, &request, &[]).counts == [0]
     };
+    assert!(!is_kept("secret", "hunter2"));
     assert!(is_kept("secret", "shop-tls") && is_kept("secret", "sh.helm.release.v1.shop.v7"));
     assert!(
         !is_kept("secret", "Hunter2") && !is_kept("secret", &"a1".repeat(16)) && !is_kept("client_secret", "shop-tls")
