@@ -11,6 +11,7 @@
 mod access;
 mod apps;
 mod bucket;
+pub mod client;
 mod components;
 mod config;
 mod error;

@@ -9,7 +9,7 @@ use super::positions::Position;
 use super::read::{Batcher, CHUNK_BYTES, PAUSE, Source, decoded, flush_quiet, modified};
 use super::rotation::{is_rotated, rotated_files};
 use crate::failure::Failure;
-use codecs::log_file::LogFile;
+use collector::client::LogFile;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};

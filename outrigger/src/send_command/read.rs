@@ -3,13 +3,9 @@
 use super::positions::Position;
 use crate::failure::Failure;
 use basics::{Clock, Timestamp};
-use codecs::deflate::deflate;
-use codecs::inflate::Coding;
-use codecs::log_file::{Counts, LogFile, Origin};
-use codecs::translation::RequestBuilder;
+use collector::client::{Coding, Counts, LogFile, Origin, RequestBuilder, Zone, deflate};
 use flate2::bufread::MultiGzDecoder;
 use indicatif::ProgressBar;
-use model::Zone;
 use service::{Shutdown, SystemClock, Tasks, ThreadKind};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};

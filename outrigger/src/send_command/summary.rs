@@ -4,7 +4,7 @@ use super::upload::Uploaded;
 use crate::failure::Failure;
 use crate::plural::counted;
 use basics::Clock;
-use codecs::log_file::Counts;
+use collector::client::Counts;
 use indicatif::{HumanCount, ProgressBar};
 use service::SystemClock;
 use service::escape::escaped;

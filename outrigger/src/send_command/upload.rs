@@ -5,7 +5,7 @@ use crate::demo_command::{OTLP_RECEIVER, pause_after};
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
 use bytes::Bytes;
-use codecs::otlp::response::{PartialSuccess, Status};
+use collector::client::{PartialSuccess, Status};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, StatusCode};
 use indicatif::ProgressBar;

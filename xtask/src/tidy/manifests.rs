@@ -53,7 +53,8 @@ pub(super) fn used(tree: &Tree) -> Vec<Finding> {
         let own: Vec<_> = files.iter().filter(|file| file.crate_name == member.name()).collect();
         let has_product = own.iter().any(|file| !file.is_test);
         for dependency in member.manifest.dependencies() {
-            let path = format!("{}::", dependency.name.replace('-', "_"));
+            let library = if dependency.name == "md-5" { "md5" } else { &dependency.name };
+            let path = format!("{}::", library.replace('-', "_"));
             // A crate that is named only for its features.
             let unnamed = format!("use {} as _;", path.trim_end_matches("::"));
             let users: Vec<_> =

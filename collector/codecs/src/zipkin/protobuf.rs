@@ -5,8 +5,8 @@ use crate::CodecError;
 use crate::protobuf::{Fields, Malformed};
 use crate::remote_write::read_label;
 use crate::translation::RequestBuilder;
+use core::net::{Ipv4Addr, Ipv6Addr};
 use model::SpanKind;
-use std::net::{Ipv4Addr, Ipv6Addr};
 
 const SPANS: u32 = 1;
 /// In the order of their numbers, from 1.
