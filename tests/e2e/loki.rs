@@ -148,12 +148,9 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
     let target = "/loki/api/v1/query?direction=backward&query=vector%281%29%2Bvector%281%29&time=4000000000";
     let health = ask(shop.process.web, "GET", target, &[], "").json().unwrap();
     assert_eq!(health["data"], json!({ "resultType": "vector", "result": [{ "metric": {}, "value": [4, "2"] }] }));
-    assert_eq!(
-        shop.loki("labels", &[], &[]),
-        json!({ "status": "success", "data": ["host_name", "level", "service_name"] })
-    );
+    assert_eq!(shop.loki("labels", &[], &[]), json!({ "status": "success", "data": ["host_name", "service_name"] }));
     assert_eq!(shop.loki("label/service_name/values", &[], &[])["data"], json!(["cart", "payment"]));
-    let of_errors = shop.loki("label/host_name/values", &[("query", "{level=\"error\"}")], &[]);
+    let of_errors = shop.loki("label/host_name/values", &[("query", "{detected_level=\"error\"}")], &[]);
     assert_eq!(of_errors["data"], json!(["payment-1"]));
 
     let from_span = format!(
@@ -174,7 +171,7 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
             "body.status>=500",
         ),
         ("{service_name=~\".+\"} | json | __error__=\"\" | took>0.5s", "body.took>500ms"),
-        ("{level=\"error\"} | pattern `<_>: <why> <n>` | n<50", "level=error order.id<50"),
+        ("{detected_level=\"error\"} | pattern `<_>: <why> <n>` | n<50", "level=error order.id<50"),
         (&from_span, &of_trace),
         (&by_trace, &of_trace),
     ] {
@@ -188,19 +185,19 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
         assert_eq!(lines("3", "backward"), want[..want.len().min(3)], "{logql}");
         assert_eq!(lines("3", "forward"), want[want.len().saturating_sub(3)..], "{logql}");
     }
-    let in_lower_case = shop.loki("query_range", &[("query", "{level=\"error\"} |= `timeout`")], &[]);
+    let in_lower_case = shop.loki("query_range", &[("query", "{detected_level=\"error\"} |= `timeout`")], &[]);
     assert_eq!(in_lower_case["data"]["result"], json!([]), "a line filter is case-sensitive");
 
     let query = format!("{by_trace} | regexp `: (?P<why>\\w+)`");
     let (time, line) = shop.our_lines(&of_trace).remove(0);
-    let stream = json!({ "service_name": "payment", "level": "error", "host_name": "payment-1" });
+    let stream = json!({ "service_name": "payment", "host_name": "payment-1" });
     let metadata = json!({ "detected_level": "error", "trace_id": TRACE_ID, "order_id": "40", "order_gift_wrap": "0" });
     let value = json!([time, line, { "structuredMetadata": metadata, "parsed": { "why": "Timeout" } }]);
     let categorized = shop.loki("query_range", &[("query", &query)], &[CATEGORIZED]);
     assert_eq!(categorized["data"]["encodingFlags"], json!(["categorize-labels"]));
     assert_eq!(categorized["data"]["result"], json!([{ "stream": stream, "values": [value] }]));
     let plain = &shop.loki("query_range", &[("query", &query)], &[])["data"]["result"][0];
-    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (8, &json!([[time, line]])));
+    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (7, &json!([[time, line]])));
 
     let of_another_tenant = shop.loki("query_range", &[("query", "{}")], &[("x-scope-orgid", "_self")]);
     assert_eq!(of_another_tenant["data"]["result"], json!([]));
@@ -216,11 +213,9 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
     assert_eq!(response["data"]["resultType"], "matrix");
     let mut got = BTreeMap::new();
     for series in list(&response["data"]["result"]) {
-        let level = series["metric"]["level"].as_str().unwrap_or("none");
-        assert_eq!(series["metric"]["detected_level"], level.replace("none", "unknown"));
-        got.extend(
-            list(&series["values"]).iter().map(|at| ((level.to_owned(), at[0].as_i64().unwrap()), text(&at[1]))),
-        );
+        let level = series["metric"]["detected_level"].as_str().unwrap().replace("unknown", "none");
+        assert!(series["metric"]["level"].is_null(), "no record was sent with that label");
+        got.extend(list(&series["values"]).iter().map(|at| ((level.clone(), at[0].as_i64().unwrap()), text(&at[1]))));
     }
     let mut want = BTreeMap::new();
     // A window is named by its end, and a bucket by its start.
@@ -243,18 +238,18 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
     let errors = shop.our_figure("level=error | stats count()");
     let bytes: usize = shop.our_lines("service=cart").iter().map(|(_, line)| line.len()).sum();
     for (query, labels, want) in [
-        ("sum(rate({level=`error`}[10m])) * 600", json!({}), errors),
+        ("sum(rate({detected_level=`error`}[10m])) * 600", json!({}), errors),
         (
-            "sum(count_over_time({level=`error`}[10m])) / sum(count_over_time({}[10m])) > 0.05",
+            "sum(count_over_time({detected_level=`error`}[10m])) / sum(count_over_time({}[10m])) > 0.05",
             json!({}),
             errors / 600.0,
         ),
-        ("absent_over_time({service_name=`mail`, level=~`e.*`}[10m])", json!({ "service_name": "mail" }), 1.0),
+        ("absent_over_time({service_name=`mail`, detected_level=~`e.*`}[10m])", json!({ "service_name": "mail" }), 1.0),
         ("absent_over_time({service_name=`cart`}[10m]) or vector(2)", json!({}), 2.0),
         ("sum(count_over_time({}[1m] offset 10m)) or vector(0)", json!({}), 0.0),
         (
-            "topk(1, sum by (level) (count_over_time({service_name=`payment`}[10m])))",
-            json!({ "level": "info" }),
+            "topk(1, sum by (detected_level) (count_over_time({service_name=`payment`}[10m])))",
+            json!({ "detected_level": "info" }),
             300.0 - errors,
         ),
         (
@@ -264,7 +259,11 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
         ),
         ("quantile_over_time(0.25, {service_name=`payment`} | unwrap order_id [10m]) by ()", json!({}), 149.5),
         ("last_over_time({} | unwrap order_id [10m]) by (host_name)", json!({ "host_name": "payment-1" }), 598.0),
-        ("max by (level) (count_over_time({level=`error`}[10m]))", json!({ "level": "error" }), 1.0),
+        (
+            "max by (detected_level) (count_over_time({detected_level=`error`}[10m]))",
+            json!({ "detected_level": "error" }),
+            1.0,
+        ),
         ("sum(bytes_over_time({service_name=`cart`}[10m]))", json!({}), f64::from(u32::try_from(bytes).unwrap())),
         (
             "avg_over_time({} | json | unwrap status | __error__=`` [10m]) by ()",
@@ -331,21 +330,22 @@ fn logs_drilldown_gets_volumes_fields_and_patterns() {
     let got =
         list(&volumes).iter().map(|one| (one["metric"].clone(), one["value"][0].as_i64(), text(&one["value"][1])));
     assert_eq!(got.collect::<Vec<_>>(), [volume("cart", cart), volume("payment", payment)]);
-    let by_name = shop.loki("index/volume", &[all, ("aggregateBy", "labels"), ("targetLabels", "level")], &[]);
-    assert_eq!(by_name["data"]["result"][0]["metric"], json!({ "level": "" }));
-    assert_eq!(by_name["data"]["result"][0]["value"][1], bytes_of("level:*").to_string());
+    let by_name = shop.loki("index/volume", &[all, ("aggregateBy", "labels"), ("targetLabels", "trace_id")], &[]);
+    assert_eq!(by_name["data"]["result"][0]["metric"], json!({ "trace_id": "" }));
+    assert_eq!(by_name["data"]["result"][0]["value"][1], bytes_of("trace_id:*").to_string());
     let over_time = shop.loki("index/volume_range", &[all, ("step", "4m"), ("limit", "1")], &[]);
     let [series] = list(&over_time["data"]["result"]) else { panic!("{over_time}") };
     let steps: Vec<usize> = list(&series["values"]).iter().map(|at| text(&at[1]).parse().unwrap()).collect();
     assert_eq!((steps.len(), steps.iter().sum()), (3, cart));
     let stats = shop.loki("index/stats", &[("query", "{service_name=`payment`}")], &[]);
-    assert_eq!(stats, json!({ "streams": 2, "chunks": 0, "entries": 300, "bytes": payment }));
+    assert_eq!(stats, json!({ "streams": 1, "chunks": 0, "entries": 300, "bytes": payment }));
 
-    let series = shop.loki("series", &[("match[]", "{level=`warn`}"), ("match[]", "{service_name=`cart`}")], &[]);
+    let series =
+        shop.loki("series", &[("match[]", "{detected_level=`warn`}"), ("match[]", "{service_name=`cart`}")], &[]);
     let plain = json!({ "host_name": "cart-1", "service_name": "cart" });
-    assert_eq!(series["data"], json!([{ "host_name": "cart-1", "level": "warn", "service_name": "cart" }, plain]));
+    assert_eq!(series["data"], json!([plain]));
     let labels = shop.loki("detected_labels", &[all], &[]);
-    assert_eq!(labels["detectedLabels"][1], json!({ "label": "level", "cardinality": 3 }));
+    assert_eq!(labels["detectedLabels"][1], json!({ "label": "service_name", "cardinality": 2 }));
     let fields = shop.loki("detected_fields", &[all], &[])["fields"].take();
     for want in [
         json!({ "label": "order_gift_wrap", "type": "int", "cardinality": 2, "parsers": null }),
@@ -381,13 +381,13 @@ fn logcli_gets_a_response_to_each_of_its_commands() {
         response.json().unwrap()
     };
     let (all, payment) = ("query=%7Bservice_name%3D~%22.%2B%22%7D", "query=%7Bservice_name%3D%22payment%22%7D");
-    let rate = "query=sum+by+%28level%29+%28rate%28%7Blevel%3D%22error%22%7D%5B5m%5D%29%29";
+    let rate = "query=sum+by+%28detected_level%29+%28rate%28%7Bdetected_level%3D%22error%22%7D%5B5m%5D%29%29";
     let oldest = shop.our_lines("service=payment").pop().unwrap();
     for (target, pointer, want) in [
         ("labels?".to_owned(), "/data/0", json!("host_name")),
         ("label/service_name/values?".to_owned(), "/data", json!(["cart", "payment"])),
-        ("series?match=%7Blevel%3D%22error%22%7D".to_owned(), "/data/0/host_name", json!("payment-1")),
-        ("series?match=%7B%7D".to_owned(), "/data/3/level", json!("info")),
+        ("series?match=%7Bdetected_level%3D%22error%22%7D".to_owned(), "/data/0/host_name", json!("payment-1")),
+        ("series?match=%7B%7D".to_owned(), "/data/1/service_name", json!("payment")),
         (
             format!("query_range?direction=FORWARD&limit=1&{payment}+%7C%3D+%22a%22"),
             "/data/result/0/values",
@@ -466,7 +466,7 @@ fn next_frame(reader: &mut impl Read) -> (u8, Vec<u8>) {
 fn the_tail_sends_the_newest_lines_and_then_each_arrival_and_does_not_hold_up_a_stop() {
     let shop = Shop::start();
     // No record has the key `new.key` yet.
-    let query = "{service_name=`payment`} | level=`error` or new_key=`1` | logfmt | skip!=`yes`";
+    let query = "{service_name=`payment`} | detected_level=`error` or new_key=`1` | logfmt | skip!=`yes`";
     let (head, mut reader) = open_tail(shop.process.web, query, shop.start, "");
     assert!(head.contains(" 101 ") && head.contains("s3pPLMBiTxaQ9kYGzzhZRbK+xOo="), "{head}");
     let mut next_lines = || lines_of(&serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap()["streams"]);
@@ -485,7 +485,7 @@ fn the_tail_sends_the_newest_lines_and_then_each_arrival_and_does_not_hold_up_a_
 #[test]
 fn the_tail_reports_records_that_its_query_cannot_be_planned_for_and_goes_on() {
     let shop = Shop::start();
-    let (_, mut reader) = open_tail(shop.process.web, "{level=`error`, a_b!=`x`}", shop.start, "");
+    let (_, mut reader) = open_tail(shop.process.web, "{detected_level=`error`, a_b!=`x`}", shop.start, "");
     let mut next = || serde_json::from_slice::<Value>(&next_frame(&mut reader).1).unwrap();
     assert_eq!(lines_of(&next()["streams"]).len(), 2);
     // Seventy keys that are all written `a_b`.

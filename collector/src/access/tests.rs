@@ -89,9 +89,12 @@ fn otlp_sent_to_the_port_of_the_api_hears_of_the_ports_for_it() {
     assert_eq!((response.status().as_u16(), response.headers()["grpc-status"].to_str().unwrap()), (200, "12"));
     assert!(response.headers()["grpc-message"].to_str().unwrap().contains("4317"));
     assert!(json_of(refuse("/v1/log", "application/json"))["error"]["message"].to_string().contains("unknown path"));
-    for (path, advice) in
-        [("/loki/api/v1/push", "OTLP"), ("/loki/loki/api/v1/labels", "must not end in"), ("/api/echo", "/tempo")]
-    {
+    for (path, advice) in [
+        ("/loki/loki/api/v1/push", "append that path"),
+        ("/_bulk", "/elasticsearch"),
+        ("/loki/loki/api/v1/labels", "must not end in"),
+        ("/api/echo", "/tempo"),
+    ] {
         assert!(json_of(refuse(path, "application/json"))["error"]["message"].to_string().contains(advice), "{path}");
     }
 }

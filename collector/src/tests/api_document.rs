@@ -246,8 +246,8 @@ async fn every_json_response_fits_the_schema_of_its_operation() {
     let ids = [collector.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
     let mut checked = 0;
     for (path, methods) in document["paths"].as_object().unwrap() {
-        // Bridges, forwarding and sessions are answered outside the router that this harness has.
-        let is_routed = !["/api/v1/caches", "/api/v1/queues", "/api/v1/forward", "/api/v1/session"]
+        // Bridges, forwarding, sessions and targets are answered outside the router that this harness has.
+        let is_routed = !["/api/v1/caches", "/api/v1/queues", "/api/v1/forward", "/api/v1/session", "/api/v1/targets"]
             .iter()
             .any(|begin| path.starts_with(begin));
         // Only the server of an incident file describes one.

@@ -360,7 +360,7 @@ async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
 async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
     let collector = Harness::start();
     let told = |response: TestResponse, status, code| check_http(&response, status, code, false).message;
-    let mut visit = post("/", &[], "");
+    let mut visit = post("/", &[("accept", "text/html,*/*")], "");
     *visit.method_mut() = http::Method::GET;
     let browser = told(collector.otlp(visit).await, 404, 12);
     assert!(browser.contains("web UI is at"), "{browser}");

@@ -62,10 +62,12 @@ async fn send_variously(collector: &Harness) {
 async fn a_stopped_collector_finds_everything_again_as_it_was() {
     let collector = Harness::start();
     send_variously(&collector).await;
-    let (before, account) = (everything(&collector).await, collector.account().await);
+    let (before, mut account) = (everything(&collector).await, collector.account().await);
     assert_eq!((before.len(), &account["stored"], &account["received"]), (9, &9.into(), &16.into()));
     let collector = Harness::open(collector.stop());
     assert_eq!(everything(&collector).await, before, "times, sequences, streams and values");
+    // The write-ahead log does not say by which protocol a request came.
+    account["received_by_protocol"] = serde_json::json!({});
     assert_eq!(collector.account().await, account, "rejected records stay rejected");
     send(&collector, vec![record("afterwards")]).await;
     let collector = Harness::open(collector.stop());

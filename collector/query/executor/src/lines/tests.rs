@@ -88,8 +88,8 @@ fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
         ("| service_name=~`.+`", &[0, 1, 2, 3]),
         ("| service_name=~`unk.*|m.*`", &[2, 3]),
         ("| service_name!~`cart|mail`", &[3]),
-        ("| level=~`error|warn`", &[0, 3]),
-        ("| level=``", &[2]),
+        ("| detected_level=~`error|warn`", &[0, 3]),
+        ("| level=``", &[0, 1, 2, 3]),
         ("| detected_level=`unknown`", &[2]),
         ("| host_name=`a`", &[0, 1]),
         ("| host.name!=`a`", &[2, 3]),
@@ -119,11 +119,11 @@ fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
 }
 
 #[test]
-fn a_filter_on_the_level_after_a_parser_also_finds_the_word_in_the_line() {
+fn the_level_after_a_parser_is_the_word_in_the_line() {
     let of = |severity, line| Record { severity: Severity(severity), ..record(line) };
     let snapshot = snapshot_of(&numbered(vec![of(13, "level=WARNING"), of(9, "level=INFO")]));
-    for (filter, index) in [("=`WARNING`", 0), ("=`warn`", 0), ("!=`WARNING`", 1), ("=~`I.*`", 1)] {
-        let query = format!("{{}} | logfmt | level{filter}");
+    for (filter, index) in [("level=`WARNING`", 0), ("detected_level=`warn`", 0), ("level!=`WARNING`", 1)] {
+        let query = format!("{{}} | logfmt | {filter}");
         assert_eq!(found(&snapshot, &query, 9, true), [Timestamp(NOW.0 + index)], "{query}");
     }
 }
@@ -240,7 +240,9 @@ fn rollups_and_columns_count_what_entries_show() {
     let minute = Duration::from_secs(60);
     let whole = Windows::of(TimeRange { start: Timestamp(0), end: Timestamp::from_seconds(3_600) });
     for windows in [whole, Windows { first_end: Timestamp(0), step: minute, count: 12, length: minute }] {
-        for by in [&[][..], &["service_name", "level"], &["host_name"], &["a_b_c", "detected_level"], &["took"]] {
+        for by in
+            [&[][..], &["service_name", "detected_level"], &["host_name"], &["a_b_c", "detected_level"], &["took"]]
+        {
             let want = expected(&records, by, windows, |sum, _| sum + 1.0);
             assert_eq!(counted(&snapshot, "{}", by, RangeFunction::Count, windows), want, "{by:?}");
         }
@@ -250,7 +252,7 @@ fn rollups_and_columns_count_what_entries_show() {
     let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows: whole, range: TimeRange::ALL };
     let result = count_lines(&snapshot, &request, &unlimited_guard()).unwrap();
     let hosts: Vec<_> = result.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
-    assert_eq!(hosts, [("a", 150.0), ("a", 150.0), ("", 150.0), ("", 150.0)]);
+    assert_eq!(hosts, [("a", 300.0), ("", 150.0), ("", 150.0)]);
     assert_eq!(result.work.groups_opened, 0, "streams are listed without reading a record");
 }
 
