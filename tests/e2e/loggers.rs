@@ -89,7 +89,10 @@ fn check_results(process: &OutriggerProcess) {
     assert!(
         with_message.as_array().unwrap().iter().all(|record| record["message"] == FAILED && record["body"] != FAILED)
     );
-    assert_eq!(services_of(&found("exception.message=\"card expired\"")), all_but(&|name| name.starts_with("nginx") || ["klog-text", "rails-text"].contains(&name)));
+    assert_eq!(
+        services_of(&found("exception.message=\"card expired\"")),
+        all_but(&|name| name.starts_with("nginx") || ["klog-text", "rails-text"].contains(&name))
+    );
     let trace = ask(&format!("/api/v1/traces/{TRACE}"));
     assert_eq!(services_of(&trace["logs"]), all_but(&is_plain), "{}", trace["trace"]);
 

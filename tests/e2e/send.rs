@@ -83,6 +83,9 @@ fn files_keep_their_times_and_old_lines_are_reported() {
     assert_eq!(found(&process, "service=shop level=error exception.type=KeyError", 1)[0]["body"], crash);
     found(&process, "service=edge level=error body.status>=500", 1);
 
+    fs::write(dir.path().join("latin.log"), b"caf\xe9\n").unwrap();
+    assert!(Sender::start(&process, dir.path(), "latin.log").end(dir.path()).1.contains("iconv"));
+
     let whole = gzip("whole line\n".repeat(100_000).as_bytes());
     fs::write(dir.path().join("cut.gz"), &whole[..whole.len() / 2]).unwrap();
     let (code, printed) = Sender::start(&process, dir.path(), "cut.gz").end(dir.path());

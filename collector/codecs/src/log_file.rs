@@ -25,6 +25,7 @@ use basics::Timestamp;
 use entry::{Entry, Wrapper};
 use model::{Level, LineSyntax, Zone, json};
 use multiline::Trace;
+use std::borrow::Cow;
 
 /// A file that is being read.
 #[derive(Debug)]
@@ -51,6 +52,8 @@ pub struct Counts {
     pub untimed: u64,
     /// Entries of the journal whose message `journalctl` has left out.
     pub omitted_messages: u64,
+    /// Lines with bytes that are not UTF-8, which were replaced.
+    pub undecodable: u64,
     /// The oldest and the newest time of a record.
     pub times: Option<(Timestamp, Timestamp)>,
 }
@@ -60,6 +63,7 @@ impl Counts {
     pub fn add(&mut self, more: Counts) {
         self.lines += more.lines;
         self.untimed += more.untimed;
+        self.undecodable += more.undecodable;
         self.omitted_messages += more.omitted_messages;
         self.times =
             self.times.into_iter().chain(more.times).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
@@ -152,6 +156,7 @@ impl LogFile {
     fn end_line(&mut self, length: usize, out: &mut RequestBuilder) {
         let (bytes, offset) = (self.unfinished.0.get(..length).unwrap_or_default(), self.unfinished.1);
         let line = text::lossy(bytes);
+        self.counts.undecodable += u64::from(matches!(line, Cow::Owned(_)));
         // A file that was truncated under its writer begins with zeros.
         let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
         let mut entry = Entry::of_line(line, self.zone, self.modified.unwrap_or(out.now()));

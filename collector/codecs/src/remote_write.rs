@@ -407,8 +407,24 @@ const SHORT_LABEL_BYTES: usize = 6;
 
 /// How a label begins: its number and its wire type.
 const LABELS_KEY: u8 = 10;
+/// The same for its name and its value.
+const NAME_KEY: u8 = 10;
+const VALUE_KEY: u8 = 18;
 
+#[inline]
 pub(crate) fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
+    // Nearly every label is a short name and then a short value.
+    if let [NAME_KEY, name_bytes @ ..0x80, rest @ ..] = message
+        && let Some((name, [VALUE_KEY, value_bytes @ ..0x80, value @ ..])) =
+            rest.split_at_checked(usize::from(*name_bytes))
+        && value.len() == usize::from(*value_bytes)
+    {
+        return Ok((name, value));
+    }
+    read_any_label(message)
+}
+
+fn read_any_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
     let (mut name, mut value): (&[u8], &[u8]) = (&[], &[]);
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {

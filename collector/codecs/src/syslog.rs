@@ -1,7 +1,7 @@
 //! Syslog messages of RFC 5424 and RFC 3164, translated into OTLP log records.
 //!
 //! No message is refused. Where the header cannot be read, the rest is the text of the record. That is why `syslog_loose` is not
-//! used: it drops brackets that it mistakes for structured data.
+//! used: it loses the priority of a message without a timestamp, and drops malformed structured data.
 //!
 //! Start at [`Framer`] for a stream, and at [`write`] for one message.
 

@@ -74,7 +74,7 @@ impl Span<'_> {
             for (time, name) in &self.annotations {
                 let event = out.begin_about(span::EVENTS, name.len() + 11);
                 out.fixed64(span_event::TIME_UNIX_NANO, time.saturating_mul(1_000));
-                out.bytes(span_event::NAME, name);
+                write_annotation(name, out);
                 out.end_short(event);
             }
             self.write_status(out);
@@ -128,6 +128,19 @@ impl Span<'_> {
 fn padded(id: &[u8], bytes: usize) -> Vec<u8> {
     let zeros = if id.is_empty() { 0 } else { bytes.saturating_sub(id.len()) };
     std::iter::repeat_n(0, zeros).chain(id.iter().copied()).collect()
+}
+
+/// OpenTelemetry's exporters write an event with attributes as `{"exception": {…}}`, or the same without the outer braces.
+fn write_annotation(value: &[u8], out: &mut MessageWriter<'_>) {
+    let event = text::checked(value).and_then(|text| {
+        let inner = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);
+        let (name, object) = inner.strip_prefix('"')?.split_once("\":")?;
+        model::json::members(object.trim(), &mut |_, _| ()).map(|_| (name, object.trim()))
+    });
+    let Some((name, object)) = event else { return out.bytes(span_event::NAME, value) };
+    out.bytes(span_event::NAME, model::json::unescaped(name).as_bytes());
+    let mut attributes = Attributes::new(out, span_event::ATTRIBUTES);
+    model::json::members(object, &mut |key, value| attributes.json(&model::json::unescaped(key), value));
 }
 
 #[cfg(test)]

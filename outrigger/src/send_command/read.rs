@@ -23,8 +23,11 @@ const BATCH_AGE: Duration = Duration::from_millis(250);
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
+const UTF_16: &str = "it is UTF-16; use `iconv -f UTF-16 FILE | outrigger send -`";
 /// How files begin that are not text, and what to do with them.
-const OTHER_FORMATS: [(&[u8], &str); 5] = [
+const OTHER_FORMATS: [(&[u8], &str); 7] = [
+    (b"\xff\xfe", UTF_16),
+    (b"\xfe\xff", UTF_16),
     (b"\x28\xb5\x2f\xfd", "it is compressed with zstd; use `zstdcat FILE | outrigger send -`"),
     (b"\xfd7zXZ\0", "it is compressed with xz; use `xzcat FILE | outrigger send -`"),
     (b"BZh91AY", "it is compressed with bzip2; use `bzcat FILE | outrigger send -`"),

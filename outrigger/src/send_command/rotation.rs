@@ -12,10 +12,10 @@ pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
         if is_mark { mark.chars().filter(char::is_ascii_digit).count() } else { 0 }
     };
     let within = name.rsplit_once('.').and_then(|(stem, ending)| other_name.strip_prefix(stem)?.strip_suffix(ending));
-    // Before the ending it takes a date, since `worker-2.log` may be another worker's.
+    // Before the ending it takes a date or a dot, since `worker-2.log` may be another worker's.
     live.parent() == other.parent()
         && (other_name.strip_prefix(&*name).is_some_and(|mark| digits(mark) > 0)
-            || within.is_some_and(|mark| digits(mark) >= 8))
+            || within.is_some_and(|mark| digits(mark) >= if mark.starts_with('.') { 1 } else { 8 }))
 }
 
 /// The rotated files of a path, the oldest first. One that is being compressed is listed once.

@@ -35,6 +35,9 @@ impl Summary {
         if counts.omitted_messages > 0 && self.counts.omitted_messages == 0 {
             self.warn("journalctl has omitted long messages; run it with --all");
         }
+        if counts.undecodable > 0 && self.counts.undecodable == 0 {
+            self.warn("some bytes are not UTF-8, and are replaced; to keep them, use `iconv -f ENCODING FILE | outrigger send -`");
+        }
         self.counts.add(counts);
         self.stored += records.saturating_sub(rejection.rejected);
         // Each reason reads `2 of 9 log records rejected: REASON (…)`.

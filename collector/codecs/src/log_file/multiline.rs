@@ -7,9 +7,14 @@ use crate::log_line::crash;
 
 /// The lines between the place of an error and its name in Node.js: the source, a marker and a blank line.
 const NODE_PREAMBLE_LINES: u8 = 4;
+/// The further lines that the message of an uncaught exception may have. Ruby prints no frames after an error at the top level.
+const MESSAGE_LINES: u8 = 16;
+const RUBY_MESSAGE_LINES: u8 = 3;
 
 /// Lines that only occur within a stack trace.
-const WITHIN: [&str; 7] = [
+const WITHIN: [&str; 9] = [
+    "Current thread 0x",
+    "----- Native stack trace",
     "Caused by: ",
     "Stack trace:",
     "stack backtrace:",
@@ -32,6 +37,10 @@ pub(super) enum Trace {
     },
     /// After the name of an exception in a timed record. Its message may have further lines.
     Message,
+    /// After the name of an uncaught exception, before its frames.
+    Uncaught {
+        lines_left: u8,
+    },
     /// After the name of an exception, where only frames and causes follow.
     Frames,
     /// Before the line that names Python's exception.
@@ -52,6 +61,10 @@ impl Trace {
         match crash::uncaught(line, "") {
             Some(_) if line.starts_with("thread '") && line.ends_with(':') => Trace::RustPanic,
             Some(("panic" | "fatal error", _)) if !line.starts_with("thread '") => Trace::Go,
+            Some(_) if is_ruby_frame(line) => Trace::Uncaught { lines_left: RUBY_MESSAGE_LINES },
+            Some(_) if line.starts_with("Exception in thread") || line.starts_with("Unhandled ") => {
+                Trace::Uncaught { lines_left: MESSAGE_LINES }
+            }
             _ if crash::is_node_location(line) => Trace::NodePreamble { lines_left: NODE_PREAMBLE_LINES },
             _ if crash::is_traceback(line) || crash::is_python_frame(line) => Trace::PythonFrames,
             _ if crash::headline(line).is_some() => Trace::Frames,
@@ -65,7 +78,7 @@ impl Trace {
         if crash::is_traceback(line) && !line.starts_with("    ") {
             return self == Trace::PythonChain || matches!(self, Trace::Outside { .. }) && is_problem();
         }
-        if line.is_empty() || line.starts_with([' ', '\t']) || starts_with_any(&WITHIN) || matches!(line, "}" | "]") {
+        if is_indented(line) || starts_with_any(&WITHIN) || matches!(line, "}" | "]") {
             return true;
         }
         if crash::uncaught(line, "").is_some() {
@@ -75,9 +88,15 @@ impl Trace {
             line.strip_prefix('#').is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()));
         match self {
             Trace::Outside { .. } => {
-                is_php_frame || is_go_start(line) || crash::headline(line).is_some() && is_problem()
+                is_php_frame
+                    || is_go_start(line)
+                    || (crash::headline(line).is_some() || is_ruby_frame(line)) && is_problem()
             }
-            Trace::Message | Trace::PythonFrames | Trace::RustPanic | Trace::NodePreamble { .. } => true,
+            Trace::Message
+            | Trace::PythonFrames
+            | Trace::RustPanic
+            | Trace::NodePreamble { .. }
+            | Trace::Uncaught { .. } => true,
             Trace::Frames | Trace::PythonChain => is_php_frame || starts_with_any(&PYTHON_CHAINS),
             Trace::Go => starts_with_any(&WITHIN_GO) || is_go_call(line),
         }
@@ -85,7 +104,6 @@ impl Trace {
 
     /// The state after a line that continues the record.
     pub(super) fn after(self, line: &str) -> Trace {
-        let is_indented = line.is_empty() || line.starts_with([' ', '\t']);
         match self {
             // An exception group ends with an indented rule.
             Trace::PythonFrames if line.trim_start().starts_with("+--") => Trace::Frames,
@@ -94,14 +112,22 @@ impl Trace {
             }
             _ if PYTHON_CHAINS.iter().any(|start| line.starts_with(start)) => Trace::PythonChain,
             _ if is_go_start(line) => Trace::Go,
-            Trace::Outside { .. } | Trace::Message | Trace::NodePreamble { .. } if crash::is_frame(line) => {
+            Trace::Outside { .. } | Trace::Message | Trace::NodePreamble { .. } | Trace::Uncaught { .. }
+                if crash::is_frame(line) =>
+            {
                 Trace::Frames
             }
             Trace::Outside { is_timed: true } if crash::headline(line).is_some() => Trace::Message,
             Trace::Outside { is_timed: false } if crash::headline(line).is_some() => Trace::Frames,
-            Trace::NodePreamble { lines_left: 1 } | Trace::RustPanic => Trace::Frames,
+            Trace::NodePreamble { .. } if crash::headline(line).is_some() => {
+                Trace::Uncaught { lines_left: MESSAGE_LINES }
+            }
+            Trace::Uncaught { lines_left } if lines_left > 1 && !line.starts_with("Node.js v") => {
+                Trace::Uncaught { lines_left: lines_left - 1 }
+            }
+            Trace::Uncaught { .. } | Trace::NodePreamble { lines_left: 1 } | Trace::RustPanic => Trace::Frames,
             Trace::NodePreamble { lines_left } => Trace::NodePreamble { lines_left: lines_left - 1 },
-            Trace::PythonFrames if !is_indented => Trace::Frames,
+            Trace::PythonFrames if !is_indented(line) => Trace::Frames,
             Trace::Outside { .. }
             | Trace::Message
             | Trace::Frames
@@ -110,6 +136,17 @@ impl Trace {
             | Trace::Go => self,
         }
     }
+}
+
+/// loguru marks one frame with `>`, and the numbers of native frames are aligned to the right.
+fn is_indented(line: &str) -> bool {
+    let is_native_frame = || line.trim_start_matches(|digit: char| digit.is_ascii_digit()).starts_with(": 0x");
+    line.is_empty() || line.starts_with([' ', '\t']) || line.starts_with("> File \"") || is_native_frame()
+}
+
+/// True for `shop.rb:7:in 'pay'`.
+fn is_ruby_frame(line: &str) -> bool {
+    line.split(' ').next().is_some_and(|place| place.ends_with(":in"))
 }
 
 fn is_go_start(line: &str) -> bool {

@@ -18,12 +18,35 @@ fn check(text: &str, want: &[&str]) {
 }
 
 #[test]
+fn a_message_of_several_lines_stays_with_its_stack_trace() {
+    for (crash, kind) in [
+        ("Exception in thread \"main\" a.Refused: no\ncard\n\tat A.main(A.java:1)", "a.Refused"),
+        (
+            "/a.js:1\n  throw err;\n  ^\n\nError: no module\nRequire stack:\n- /a.js\n    at a (a.js:1:1)\n\nNode.js v20.1.0",
+            "Error",
+        ),
+        ("FATAL ERROR: out of memory\n----- Native stack trace -----\n\n 9: 0xb7 a\n10: 0xb8 b", "FATAL ERROR"),
+        ("a.rb:1:in `f': no foo (NoMethodError)\n\nnil.foo\n   ^^^^\n\tfrom a.rb:1:in `<main>'", "NoMethodError"),
+        (
+            "Traceback (most recent call last):\n\n> File \"a.py\", line 1, in f\n    1/0\n\nZeroDivisionError: no",
+            "ZeroDivisionError",
+        ),
+    ] {
+        let records = read("/var/log/shop.log", &format!("{crash}\nrestarted\n"), 7);
+        let is_whole =
+            records.first().is_some_and(|first| first.contains(crash) && first.contains(&format!("type={kind} ")));
+        assert!(is_whole && records.len() == 2, "{records:#?}");
+    }
+}
+
+#[test]
 fn each_line_keeps_its_own_time() {
     for (header, want) in [
         ("2026-03-01 19:00:00,250 INFO", "2026-03-01T10:00:00.250Z"),
         ("2026-03-01T10:00:00.25Z", "2026-03-01T10:00:00.250Z"),
         ("2026-03-01 10:00:00.250 UTC [7] LOG: ", "2026-03-01T10:00:00.250Z"),
         ("2026-03-01 19:00:00.250 KST [7] LOG: ", "2026-03-01T10:00:00.250Z"),
+        ("2026-03-01 11:00:00.250 CET [7] LOG: ", "2026-03-01T10:00:00.250Z"),
         ("2026-03-01 07:00:00 -03 [7] LOG: ", "2026-03-01T10:00:00Z"),
         ("2026/03/01 19:00:00 [error] 7#7:", "2026-03-01T10:00:00Z"),
         ("[Sun Mar 01 19:00:00.25 2026] [core:error]", "2026-03-01T10:00:00.250Z"),

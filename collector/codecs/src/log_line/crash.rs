@@ -24,7 +24,7 @@ pub(crate) fn may_be_in(text: &[u8]) -> bool {
     let text = text.trim_ascii_end();
     let is_uncaught = matches!(
         text.first_chunk::<4>(),
-        Some(b"Exce" | b"Unha" | b"Unca" | b"pani" | b"fata" | b"Fata" | b"thre" | b"PHP " | b"term")
+        Some(b"Exce" | b"Unha" | b"Unca" | b"pani" | b"fata" | b"Fata" | b"FATA" | b"thre" | b"PHP " | b"term")
     );
     is_uncaught || text.ends_with(b"Error)") || memchr::memchr(b'\n', text).is_some()
 }
@@ -112,8 +112,9 @@ pub(crate) fn uncaught<'t>(line: &'t str, rest: &'t str) -> Option<(&'t str, &'t
     if line.starts_with("thread '") && line.contains(" panicked at ") {
         return Some(("panic", if line.ends_with(':') { next } else { line.split_once(" panicked at ")?.1 }));
     }
-    let labelled =
-        line.split_once(": ").filter(|(kind, _)| ["panic", "fatal error", "Fatal Python error"].contains(kind));
+    let labelled = line
+        .split_once(": ")
+        .filter(|(kind, _)| ["panic", "fatal error", "Fatal Python error", "FATAL ERROR"].contains(kind));
     labelled.or_else(|| ruby_headline(line))
 }
 
@@ -137,7 +138,7 @@ fn after_python_frames(frames: &str, is_group: bool) -> Option<(&str, &str)> {
     // An exception group draws a margin around its tracebacks.
     let mut lines =
         frames.lines().map(|line| line.trim_start().strip_prefix("| ").filter(|_| is_group).unwrap_or(line));
-    let line = lines.find(|line| !line.is_empty() && !line.starts_with(' '))?;
+    let line = lines.find(|line| !line.is_empty() && !line.starts_with([' ', '>']))?;
     let (kind, message) = line.split_once(": ").unwrap_or((line.trim_end_matches(':'), ""));
     is_type_name(kind).then_some((kind, message))
 }

@@ -17,6 +17,23 @@ use std::time::Duration;
 /// A date without a year is at most this far ahead. Zones are a day apart, and clocks may be wrong.
 const AHEAD_MAX: Duration = Duration::from_secs(2 * 86_400);
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+/// The abbreviations that only one zone has, with their hours east of UTC. `CST`, `IST` and `BST` have several.
+const ABBREVIATIONS: [(&[&str], i32); 13] = [
+    // The Philippines use it too, but far less often.
+    (&["PST"], -8),
+    (&["PDT", "MST"], -7),
+    (&["MDT"], -6),
+    (&["EST"], -5),
+    (&["EDT"], -4),
+    (&["CET", "WEST"], 1),
+    (&["CEST", "EET"], 2),
+    (&["EEST", "MSK"], 3),
+    (&["HKT", "AWST"], 8),
+    (&["KST", "JST"], 9),
+    (&["AEST"], 10),
+    (&["AEDT"], 11),
+    (&["NZST"], 12),
+];
 /// The client, the identity and the user of an access log, after the name of a virtual host.
 const WORDS_BEFORE_MAX: usize = 4;
 
@@ -25,7 +42,7 @@ const WORDS_BEFORE_MAX: usize = 4;
 pub(crate) struct HeaderTime {
     /// The date and time of day, read as UTC.
     pub(crate) shown: Timestamp,
-    /// `None` when the line names no zone, or only its abbreviation.
+    /// `None` when the line names no zone, or an ambiguous abbreviation.
     pub(crate) zone: Option<Zone>,
     /// The offsets of its first byte, and of the byte after its last.
     pub(crate) bytes: (usize, usize),
@@ -127,6 +144,10 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
         return Some((Zone::Utc, rest));
     }
     let text = text.strip_prefix(' ').unwrap_or(text);
+    let name = text.split([' ', ']', ':']).next().unwrap_or("");
+    if let Some((_, hours)) = ABBREVIATIONS.iter().find(|(names, _)| names.contains(&name)) {
+        return Some((Zone::Fixed(hours * 3_600), text.get(name.len()..)?));
+    }
     let length = match text.as_bytes() {
         [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', ..] => 6,
         [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b'0'..=b'5', b'0'..=b'9', ..] => 5,

@@ -9,6 +9,9 @@ use memchr::memmem;
 /// What programs write to say whether there is a secret.
 const FLAGS: [&str; 8] = ["true", "false", "yes", "no", "null", "nil", "none", "undefined"];
 
+/// What dpkg and PAM write after a name and a colon, as in `python3-jwt:all` and `passwd:chauthtok`.
+const QUALIFIERS: [&str; 5] = ["all", "amd64", "arm64", "i386", "chauthtok):"];
+
 /// Words that begin the reason of an error, and that no one would choose as a password.
 const REASONS: [&str; 37] = [
     "already",
@@ -125,7 +128,10 @@ pub(super) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
         || match place {
             Place::Field => false,
             Place::Label => path == b"secret" && is_object_name(value),
-            Place::Text { text, pair, start } => is_reason(text, pair, start),
+            Place::Text { text, pair, start } => {
+                let is_qualifier = text.get(pair.key.end..start) == Some(b":") && is_one_of(value, &QUALIFIERS);
+                is_qualifier || matches!(value, [sign] if sign.is_ascii_punctuation()) || is_reason(text, pair, start)
+            }
         }
 }
 
@@ -179,7 +185,7 @@ fn is_reason(text: &[u8], pair: &Pair, start: usize) -> bool {
     let is_in_error = is_in_sentence && FAILURES.iter().any(|word| memmem::find(&sentence, word.as_bytes()).is_some());
     let first = word.strip_suffix(b":").unwrap_or(word);
     is_one_of(first, &REASONS) && (has_more || is_in_sentence)
-        || has_more && is_one_of(first, &SUBJECTS) && (is_generated || is_in_error)
+        || has_more && is_one_of(first, &SUBJECTS) && (is_generated || is_in_error || before.ends_with(b"/"))
         || has_more && is_in_error && (is_cause || is_english) && is_generated
         || has_more && is_in_error && is_cause && ends_with_word(key, "credentials")
 }

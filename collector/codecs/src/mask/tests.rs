@@ -232,6 +232,8 @@ fn what_cannot_be_a_secret_stays() {
         "POST /oauth/token: 503 Service Unavailable, GET /password: 404",
         "Access denied for user 'a'@'b' (using password: NO), (using password: YES)",
         r#"{"has_password":false,"use_token":"true"} hasSecret=true"#,
+        "open /etc/passwd: permission denied; Unexpected token: <",
+        "install python3-jwt:all pam_unix(passwd:chauthtok): changed",
         "kim : TTY=pts/0 ; PWD=/srv/shop ; USER=root",
         "barcode=8801051234560 바코드: 8801051234567 sold 8801051234565",
     ]);

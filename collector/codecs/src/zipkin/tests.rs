@@ -33,6 +33,16 @@ fn a_failed_call_keeps_its_callee_and_its_error() {
 }
 
 #[test]
+fn an_event_of_opentelemetry_gets_its_attributes_back() {
+    for value in [r#"{"exception": {"exception.type": "KeyError"}}"#, r#""exception":{"exception.type":"KeyError"}"#] {
+        let span =
+            format!(r#"[{{"traceId":"TRACE","id":"SPAN","annotations":[{{"timestamp":1,"value":{value:?}}}]}}]"#);
+        let shown = of_json(&span).0.concat();
+        assert!(shown.contains(r#""exception""#) && shown.contains("KeyError") && !shown.contains('\\'), "{shown}");
+    }
+}
+
+#[test]
 fn a_bad_field_costs_itself_and_a_bad_span_no_other() {
     let (spans, rejected) = of_json(
         r#"[7,{"traceId":"TRACE","id":"SPAN","name":"a","timestamp":"x","tags":{"n":1,"error":"false"},"kind":[]}]"#,

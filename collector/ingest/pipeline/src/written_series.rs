@@ -12,7 +12,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.
+/// The cache is cleared at this many series. Each costs about 80 bytes, and is parsed again when it is next needed.
 const CACHED_SERIES_MAX: usize = 4_000_000;
 
 /// The locations of recently written series.
@@ -21,7 +21,32 @@ pub(crate) struct WrittenSeriesCache {
     /// Gives each tenant an unpredictable seed, so that a sender cannot choose labels that collide with another
     /// tenant's series.
     seeds: RandomState,
-    places: Mutex<HashMap<u128, SeriesNumber>>,
+    places: Mutex<Places>,
+}
+
+/// Senders repeat their series in the same order. The next entry of the list is tried first, which saves a cache miss.
+#[derive(Debug, Default)]
+struct Places {
+    list: Vec<(u128, SeriesNumber)>,
+    indexes: HashMap<u128, usize>,
+    next: usize,
+}
+
+impl Places {
+    fn get(&mut self, key: u128) -> Option<SeriesNumber> {
+        let is_next = self.list.get(self.next).is_some_and(|(known, _)| *known == key);
+        let index = if is_next { self.next } else { *self.indexes.get(&key)? };
+        self.next = index + 1;
+        Some(self.list[index].1)
+    }
+
+    fn insert(&mut self, key: u128, number: SeriesNumber) {
+        let index = *self.indexes.entry(key).or_insert(self.list.len());
+        match self.list.get_mut(index) {
+            Some(known) => known.1 = number,
+            None => self.list.push((key, number)),
+        }
+    }
 }
 
 /// What a store refused of a request.
@@ -35,7 +60,7 @@ pub(crate) struct DroppedPoints {
 impl WrittenSeriesCache {
     /// Frees the memory of the cache, once the history has evicted all series.
     pub(crate) fn clear(&self) {
-        *self.places.lock() = HashMap::new();
+        *self.places.lock() = Places::default();
     }
 
     /// Passes all accepted samples and exemplars of a request to `sink`. Returns its metadata, and what `sink` refused.
@@ -46,8 +71,8 @@ impl WrittenSeriesCache {
         sink: &mut dyn SeriesSink,
     ) -> (Vec<WrittenMetadata<'a>>, DroppedPoints) {
         let mut places = self.places.lock();
-        if places.len() > CACHED_SERIES_MAX {
-            places.clear();
+        if places.list.len() > CACHED_SERIES_MAX {
+            *places = Places::default();
         }
         let seed = self.seeds.hash_one(pending.tenant.0);
         let (mut dropped, mut row) = (DroppedPoints::default(), 0);
@@ -69,7 +94,7 @@ impl WrittenSeriesCache {
 
 /// Returns false if `sink` refused the series.
 fn take_series(
-    places: &mut HashMap<u128, SeriesNumber>,
+    places: &mut Places,
     seed: u64,
     series: &WrittenSeries<'_>,
     (mut samples, mut exemplars): (&[WrittenSample], &[Exemplar]),
@@ -86,7 +111,7 @@ fn take_series(
         samples.is_empty() && exemplars.is_empty()
     };
     let key = series.key.map(|key| xxh3_128_with_seed(key, seed));
-    if key.and_then(|key| places.get(&key)).is_some_and(|known| append(*known, sink)) {
+    if key.and_then(|key| places.get(key)).is_some_and(|known| append(known, sink)) {
         return true;
     }
     let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
