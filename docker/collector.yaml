@@ -9,6 +9,10 @@ collector:
   http: { listen: "0.0.0.0:7070" }
   # The labels that dashboards made for OpenTelemetry filter by.
   metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
+  # To scrape exporters, put a prometheus.yml into this folder.
+  # scrape: { files: [/etc/outrigger/prometheus.yml] }
+  # To receive syslog, also publish this port in docker-compose.yml.
+  # syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [172.16.0.0/12] }]
   # What the pages Caches and Queues show.
   bridges:
     caches: [{ name: cache-proxy, url: "http://cache-proxy:7071" }]
