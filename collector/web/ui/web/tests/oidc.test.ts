@@ -24,7 +24,8 @@ const tls = certify(dir);
 const proxy = createServer(tls, (request, response) => {
   const target = request.url?.startsWith('/ui/') ? WEB : web;
   const headers = target === WEB ? {} : request.headers;
-  const onward = httpRequest(target + request.url, { method: request.method, headers }, (result) => {
+  // A new connection each time, since the server may close an idle one just as it is reused.
+  const onward = httpRequest(target + request.url, { method: request.method, headers, agent: false }, (result) => {
     response.writeHead(result.statusCode ?? 502, result.headers).flushHeaders();
     result.on('error', () => response.destroy()).pipe(response);
   });
