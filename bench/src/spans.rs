@@ -3,7 +3,8 @@
 //! One run, on one set of files, with a collector in default configuration:
 //! 1. The traces are gone through once without a collector, to know every response ([`known`]).
 //! 2. They are sent over OTLP/HTTP on 4 connections, and the collector left alone until it has come to rest ([`crate::day`]).
-//! 3. Queries run one at a time, all different, and each result is checked ([`latency`]).
+//! 3. Queries run one at a time, all different, and each result is checked ([`latency`]). TraceQL's structural
+//!    operators are compared with `&&` ([`structure`]).
 //! 4. A sample of the spans, as the API writes them, is compressed.
 //!
 //! Start at [`run`]; what is sent is made in [`traces`].
@@ -11,6 +12,7 @@
 mod known;
 mod latency;
 mod services;
+mod structure;
 mod traces;
 mod written;
 
@@ -60,6 +62,9 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     let mut client = QueryClient::connect(process.web)?;
     for figure in FIGURES {
         run.ask(figure.name, &process, || (figure.ask)(&workload, &mut client));
+    }
+    for line in structure::compare(&process, &mut client, workload.range)? {
+        run.report.line(&line);
     }
     run.tell_memory("the queries", &process)?;
     run.compress(&process, &day, stored.size, ["spans_bytes_per_span", "spans_bytes_over_zstd19"])?;

@@ -76,7 +76,7 @@ impl Metric {
             Metric::Commands => MetricDef::counter(
                 "outrigger_cache_commands_total",
                 "Commands over RESP, by outcome: read, write, other or refused.",
-                &["outcome"],
+                &["tenant", "outcome"],
             ),
             Metric::StoppedScripts => MetricDef::counter(
                 "outrigger_cache_stopped_scripts_total",
@@ -95,25 +95,27 @@ impl Metric {
                 "RESP connections refused at the connection limit.",
                 &[],
             ),
-            Metric::WaitingClients => {
-                MetricDef::gauge("outrigger_cache_waiting_clients", "Clients blocked on a list or sorted set.", &[])
-            }
-            Metric::Keys => MetricDef::gauge("outrigger_cache_keys", "Number of keys across all tenants.", &[]),
+            Metric::WaitingClients => MetricDef::gauge(
+                "outrigger_cache_waiting_clients",
+                "Clients blocked on a list or sorted set.",
+                &["tenant"],
+            ),
+            Metric::Keys => MetricDef::gauge("outrigger_cache_keys", "Number of keys.", &["tenant"]),
             Metric::Reads => MetricDef::counter(
                 "outrigger_cache_reads_total",
                 "Key reads, by result and namespace; `_all` covers every key. With a backend: near_hit, \
                  near_miss, joined (shared another client's fetch) and stale.",
-                &["namespace", "result"],
+                &["tenant", "namespace", "result"],
             ),
             Metric::RemovedKeys => MetricDef::counter(
                 "outrigger_cache_removed_keys_total",
                 "Keys removed automatically: expired, or evicted for lack of memory.",
-                &["reason"],
+                &["tenant", "reason"],
             ),
             Metric::Bytes => MetricDef::gauge(
                 "outrigger_cache_bytes",
                 "Memory used by keys, by namespace; `_all` covers every key.",
-                &["namespace"],
+                &["tenant", "namespace"],
             ),
             Metric::BackendRequests => MetricDef::counter(
                 "outrigger_cache_backend_requests_total",

@@ -153,6 +153,7 @@ impl Prepared {
             fleet: components.metrics.fleet.clone(),
             history: components.metrics.history.clone(),
             ingest: components.metrics.ingest.clone(),
+            rules: components.book.clone(),
             clock: environment.clock.clone(),
             // Collectors in containers all listen on the same address.
             instance: bucket

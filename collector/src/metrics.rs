@@ -214,7 +214,7 @@ impl Metric {
             ),
             Metric::DroppedRecords => MetricDef::counter(
                 "outrigger_dropped_records_total",
-                "Records that were acknowledged but not stored. Any reason other than `rule` and `series_limit` indicates a problem.",
+                "Records that were acknowledged but not stored. Any reason other than `rule`, `duplicate` and `series_limit` indicates a problem.",
                 ACCOUNT_REASON,
             ),
             Metric::InFlightRecords => MetricDef::gauge(

@@ -1,6 +1,10 @@
 //! Stores the process's own metrics like those of any sender, under the tenant `_self`, like its own log records.
+//!
+//! Two kinds of series are copied to other tenants. Each tenant gets those of its own queues and cache. The tenant of the rule
+//! files also gets the metrics of the whole process that those files name, so that they can alert on Outrigger itself.
 
-use basics::{Clock, TenantId, ignore_error};
+use alerts::RuleRegistry;
+use basics::{Clock, TenantId, TenantName, ignore_error};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use live_series::LiveSeries;
@@ -9,7 +13,7 @@ use model::{LabelSet, NAME_LABEL, SeriesNumber};
 use pipeline::{Format, Ingest, IngestRequest};
 use serde_json::json;
 use service::{Registry, Shutdown};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +27,7 @@ pub(crate) struct OwnMetrics {
     pub(crate) history: Arc<MetricStore>,
     /// The admission of metrics.
     pub(crate) ingest: Arc<Ingest>,
+    pub(crate) rules: Arc<RuleRegistry>,
     pub(crate) clock: Arc<dyn Clock>,
     /// Distinguishes this process from others.
     pub(crate) instance: String,
@@ -69,22 +74,54 @@ impl OwnMetrics {
         });
     }
 
-    fn write(&self, places: &mut HashMap<String, SeriesNumber>) {
+    fn write(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
         let text = self.registry.exposition();
         let time_ms = self.clock.now().0.div_euclid(1_000_000);
-        self.fleet.still(|| {
-            self.history.write(TenantId::SELF, |sink| {
-                for (series, value) in text.lines().filter_map(sample) {
-                    if places.get(series).is_some_and(|place| sink.append(*place, time_ms, value)) {
-                        continue;
+        let (rules_tenant, queries) = self.rules.file_queries();
+        let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+        let named: BTreeSet<&str> =
+            queries.iter().flat_map(|query| query.split(|letter| !is_in_name(letter))).collect();
+        let mut by_tenant = BTreeMap::<&str, Vec<(&str, f64)>>::new();
+        let own = TenantName::self_tenant();
+        for (series, value) in text.lines().filter_map(sample) {
+            let other = other_tenant(series, rules_tenant.as_str(), &named).filter(|other| *other != own.as_str());
+            other
+                .into_iter()
+                .chain([own.as_str()])
+                .for_each(|tenant| by_tenant.entry(tenant).or_default().push((series, value)));
+        }
+        for (name, samples) in by_tenant {
+            let name = if name == own.as_str() { Some(own.clone()) } else { name.parse().ok() };
+            // A tenant that cannot be added has no other data either.
+            let Some(tenant) = name.and_then(|name| self.ingest.tenants().ensure(&name).ok()) else { continue };
+            let places = places.entry(tenant).or_default();
+            self.fleet.still(|| {
+                self.history.write(tenant, |sink| {
+                    for &(series, value) in &samples {
+                        if places.get(series).is_some_and(|place| sink.append(*place, time_ms, value)) {
+                            continue;
+                        }
+                        let Some(place) = sink.series(&labels(series, &self.instance)) else { continue };
+                        sink.append(place, time_ms, value);
+                        places.insert(series.to_owned(), place);
                     }
-                    let Some(place) = sink.series(&labels(series, &self.instance)) else { continue };
-                    sink.append(place, time_ms, value);
-                    places.insert(series.to_owned(), place);
-                }
+                });
             });
-        });
+        }
     }
+}
+
+/// The tenant that gets a copy of a series. `named` are the words in the queries of the rule files.
+fn other_tenant<'a>(series: &'a str, rules_tenant: &'a str, named: &BTreeSet<&str>) -> Option<&'a str> {
+    let (name, labels) = series.split_once('{').unwrap_or((series, ""));
+    let is_named = name.starts_with("outrigger_") && named.contains(name);
+    // A quote in a value is escaped, so this is a label.
+    let Some((_, rest)) = labels.split_once("tenant=\"") else { return is_named.then_some(rules_tenant) };
+    let tenant = rest.split_once('"')?.0;
+    let is_of_bridge = name.starts_with("outrigger_queue_") || name.starts_with("outrigger_cache_");
+    // Beyond its limit of series, a metric adds up those of all tenants with `other` in each label.
+    let is_overflow = labels.split('"').skip(1).step_by(2).all(|value| value == "other");
+    ((is_of_bridge || (is_named && tenant == rules_tenant)) && !is_overflow).then_some(tenant)
 }
 
 /// Splits a line of the text format into its series and its value.

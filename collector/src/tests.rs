@@ -2,12 +2,14 @@
 
 mod advice;
 mod api_document;
+mod constructs;
 mod counted;
 mod deletes;
 mod explained_results;
 pub(crate) mod harness;
 mod hostile_input;
 mod incomplete_results;
+mod late_metrics;
 mod long_responses;
 mod metric_senders;
 mod metrics;

@@ -144,9 +144,9 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
             reasons => eprintln!("no trace matches\n{}", reasons.join("\n")),
         }
     }
-    if shown == args.limit.unwrap_or(TRACES_DEFAULT) {
+    if response.has_more {
         let which = if args.slowest { "slowest" } else { "newest" };
-        note(&format!("showing the {which} {}; raise -n to look for more", counted(shown, "trace")));
+        note(&format!("showing the {which} {}; raise -n to see more", counted(shown, "trace")));
     }
     Ok(())
 }
@@ -231,8 +231,6 @@ fn near_services(nothing: Option<&Nothing>) -> Option<String> {
     ))
 }
 
-/// How many traces the API returns by default.
-const TRACES_DEFAULT: usize = 20;
 /// The width when the output is not a terminal.
 const WIDTH_DEFAULT: usize = 120;
 

@@ -80,7 +80,8 @@ impl Shop {
         let [by_get, by_post] = responses.map(|response| {
             assert_eq!(response.status, 200, "{path} {parameters:?}: {}", response.text());
             let mut response = response.json().unwrap();
-            assert!(response["warnings"].is_null(), "{response}");
+            let is_cut = path.starts_with("index/volume") && parameters.contains(&("limit", "1"));
+            assert_eq!(response["warnings"].is_null(), !is_cut, "{response}");
             response.pointer_mut("/data/stats").map(Value::take);
             response
         });
@@ -191,13 +192,13 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
     let query = format!("{by_trace} | regexp `: (?P<why>\\w+)`");
     let (time, line) = shop.our_lines(&of_trace).remove(0);
     let stream = json!({ "service_name": "payment", "host_name": "payment-1" });
-    let metadata = json!({ "detected_level": "error", "trace_id": TRACE_ID, "order_id": "40", "order_gift_wrap": "0" });
+    let metadata = json!({ "detected_level": "error", "severity_number": "17", "trace_id": TRACE_ID, "order_id": "40", "order_gift_wrap": "0" });
     let value = json!([time, line, { "structuredMetadata": metadata, "parsed": { "why": "Timeout" } }]);
     let categorized = shop.loki("query_range", &[("query", &query)], &[CATEGORIZED]);
     assert_eq!(categorized["data"]["encodingFlags"], json!(["categorize-labels"]));
     assert_eq!(categorized["data"]["result"], json!([{ "stream": stream, "values": [value] }]));
     let plain = &shop.loki("query_range", &[("query", &query)], &[])["data"]["result"][0];
-    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (7, &json!([[time, line]])));
+    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (8, &json!([[time, line]])));
 
     let of_another_tenant = shop.loki("query_range", &[("query", "{}")], &[("x-scope-orgid", "_self")]);
     assert_eq!(of_another_tenant["data"]["result"], json!([]));
@@ -279,7 +280,7 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
 
     for (target, words) in [
         ("query_range?query=%7Ba%3D%7D", "parse error at line 1, col 4"),
-        ("query_range?query=%7B%7D%7Cunpack", "/api/v1/logs/query"),
+        ("query_range?query=%7B%7D%7Cdistinct", "/api/v1/logs/query"),
         ("query_range?query=sum(rate(%7B%7D%5B1m%5D)))", "parse error at line 1, col 18"),
         ("query_range?query=rate(%7B%7D%5B1m%5D)&step=1ms", "choose a longer step"),
         ("query_range?query=%7B%7D&start=soon", "start is not a time"),

@@ -111,3 +111,51 @@ fn check_refuses_rules_that_apply_to_all_records_or_to_none() {
         assert!(told.contains(mistake), "{mistake} is not in {told}");
     }
 }
+
+#[test]
+fn a_failed_trace_is_kept_whole_although_its_spans_are_in_several_parts() {
+    let dir = tempfile::tempdir().unwrap();
+    let with = |keys: &str| ProcessPlan {
+        collector_yaml: format!("  traces: {{ head_age: 1s{keys} }}\n"),
+        ..ProcessPlan::in_dir(dir.path())
+    };
+    let mut process = OutriggerProcess::start_accepting(&with(""), DEADLINE).unwrap();
+    // Parts end at midnight.
+    let midnight = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() / 86_400 - 10) * 86_400;
+    let span = |(name, trace, second, status): (&str, u8, u64, u8)| {
+        let time = format!("{second}000000000");
+        let (trace, id) = (format!("{trace:032x}"), format!("{second:016x}"));
+        json!({ "name": name, "traceId": trace, "spanId": id, "startTimeUnixNano": time, "endTimeUnixNano": time, "status": { "code": status } })
+    };
+    let spans = [
+        ("parent", 1, midnight - 5, 0),
+        ("healthy parent", 2, midnight - 4, 0),
+        ("failed", 1, midnight + 1, 2),
+        ("healthy child", 2, midnight + 2, 1),
+        ("child", 1, midnight + 3, 0),
+        ("too old", 3, midnight - 15 * 86_400, 2),
+    ];
+    let body = json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans.map(span) }] }] }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+    connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes()).unwrap();
+    let wait_for = |process: &mut OutriggerProcess, wanted: &[&str]| {
+        let (web, mut names) = (process.web, Vec::new());
+        let waited = process.wait_until("kept these spans", DEADLINE, || {
+            let found = get(web, "/api/v1/spans/search?since=100d", DEADLINE)?.json()?;
+            names = found["records"].as_array().into_iter().flatten().map(|span| span["name"].clone()).collect();
+            Ok(names == wanted)
+        });
+        assert!(waited.is_ok(), "{names:?}");
+    };
+    wait_for(&mut process, &["child", "healthy child", "failed", "healthy parent", "parent", "too old"]);
+    let log = dir.path().join("outrigger.log");
+    let is_sealed = || Ok(std::fs::read_to_string(&log)?.contains("written to parts signal=spans"));
+    process.wait_until("sealed the spans", DEADLINE, is_sealed).unwrap();
+    // Each start examines the parts anew.
+    for _ in 0..2 {
+        assert!(process.terminate(DEADLINE).unwrap().success());
+        let plan = with(", retention: 7d, retention_rules: [{ levels: [error], retention: 20d }]");
+        process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        wait_for(&mut process, &["child", "failed", "parent"]);
+    }
+}

@@ -1,6 +1,8 @@
 //! Rules in a file of Prometheus, alerts at Debian's Alertmanager and at a webhook.
 
+mod searches;
 mod silences;
+mod webhooks;
 
 use serde_json::{Value, json};
 use std::fs;
@@ -88,7 +90,9 @@ fn alertmanager(dir: &Path) -> (ExternalProcess, SocketAddr) {
 fn alertmanager_at(dir: &Path, address: SocketAddr, cluster: &[String]) -> ExternalProcess {
     require_program("prometheus-alertmanager");
     let config = dir.join("alertmanager.yml");
-    fs::write(&config, "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n").unwrap();
+    if !config.exists() {
+        fs::write(&config, "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n").unwrap();
+    }
     let mut command = Command::new("prometheus-alertmanager");
     // An unpacked Alertmanager finds its templates from there (tests/real-input/debian.sh).
     let unpacked = tests::environment::real_input_dir().join("debian");
@@ -125,7 +129,9 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
 
     // A rule with an error prevents neither the start nor the other rules.
     let process = start(&format!("{RULES}      - {{ alert: Broken, expr: \"sum(\" }}\n"));
-    assert_eq!(next(), first);
+    let active =
+        || get(process.web, "/api/v1/alerts", DEADLINE).unwrap().json().unwrap()["data"]["alerts"].get(0).cloned();
+    assert_eq!(eventually("the alert is restored", active)["state"], "firing");
     let listed = get(process.web, "/api/v1/rules", DEADLINE).unwrap().json().unwrap();
     let broken = &listed["data"]["groups"][0]["rules"][2];
     assert_eq!((&broken["name"], &broken["health"]), (&json!("Broken"), &json!("err")), "{listed}");
@@ -133,7 +139,8 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
     process.kill().unwrap();
 
     let _process = start("groups: []");
-    let last = next();
+    // The kill may have come before the first message was noted as delivered.
+    let last = std::iter::repeat_with(next).find(|alert| *alert != first).unwrap();
     assert_eq!(last["status"], "resolved");
     assert_eq!((&last["startsAt"], &last["fingerprint"]), (&first["startsAt"], &first["fingerprint"]));
 }
@@ -179,24 +186,46 @@ fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
 }
 
 #[test]
-fn the_alert_rules_for_outrigger_itself_are_evaluated_and_name_metrics_that_exist() {
-    let rules = repository().join("dashboards/alerts.yml");
-    let text = fs::read_to_string(&rules).unwrap();
+fn the_shipped_rules_work_in_the_default_tenant_and_name_metrics_that_exist() {
+    let text = fs::read_to_string(repository().join("dashboards/alerts.yml")).unwrap();
     let listed = fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
     let words = text.split(|sign: char| !sign.is_ascii_lowercase() && sign != '_');
     for name in words.filter(|word| word.starts_with("outrigger_")) {
         assert!(listed.contains(&format!("`{}`", name.trim_end_matches("_sum"))), "{name}");
     }
     let dir = tempfile::tempdir().unwrap();
-    let collector_yaml = format!("  rules: {{ files: [{}], tenant: _self }}\n", json!(rules));
+    // The same rules, evaluated every second.
+    let rules = dir.path().join("alerts.yml");
+    fs::write(&rules, &text).unwrap();
+    let collector_yaml = format!("  rules: {{ files: [{}], interval: 1s }}\n", json!(rules));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
-    let are_well = || {
-        let shown = connection.request("GET", "/api/v1/rules", &[("x-scope-orgid", "_self")], &[])?.text();
-        Ok(shown.matches(r#""health":"ok""#).count() == text.matches("- alert:").count())
+    let (web, mut queue) = (process.web, HttpConnection::connect(process.queue_http(), DEADLINE).unwrap());
+    let mut post = |path: &str, body: &Value| {
+        let (path, kind) = (format!("/api/v1/queue/topics/orders/{path}"), [("content-type", "application/json")]);
+        let response = queue.request("POST", &path, &kind, body.to_string().as_bytes()).unwrap();
+        assert!(response.status < 300, "{}", response.text());
+        response.json().unwrap_or_default()
     };
+    post("messages", &json!({}));
+    let pulled = post("subscriptions/billing/pull", &json!({}));
+    post("subscriptions/billing/settle", &json!([{ "receipt": pulled["messages"][0]["receipt"], "action": "reject" }]));
+    let mut cache = HttpConnection::connect(process.cache_http(), DEADLINE).unwrap();
+    assert_eq!(cache.request("GET", "/v1/cache/user/7", &[], &[]).unwrap().status, 404);
+    let shown = |path: &str| get(web, path, DEADLINE).unwrap().text();
+    let are_well =
+        || Ok(shown("/api/v1/rules").matches(r#""health":"ok""#).count() == text.matches("- alert:").count());
     process.wait_until("evaluated all rules", DEADLINE, are_well).unwrap();
+    process
+        .wait_until("alerted", DEADLINE, || {
+            Ok(shown("/api/v1/alerting").contains("orders / billing has dead letters (1)"))
+        })
+        .unwrap();
+    let names = shown("/api/v1/label/__name__/values");
+    for name in ["outrigger_queue_dead_letters", "outrigger_cache_", "outrigger_event_loop_stall_seconds_sum"] {
+        assert!(names.contains(name), "{name} is not in {names}");
+    }
+    assert!(!names.contains("outrigger_received_records_total"), "{names}");
     assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
@@ -300,11 +329,11 @@ groups:
     let listed = ask(process.web, "/api/v1/rules?rule_name[]=Quiet")["data"]["groups"][0]["rules"].take();
     assert_eq!((&listed[0]["search"], &listed[1]), (&json!({ "signal": "spans", "window": 300.0 }), &Value::Null));
 
-    // After a restart only the records that arrive then are late. The saved end may be sent again before them.
+    // After a restart only the records that arrive then are late.
     assert!(process.terminate(DEADLINE).unwrap().success());
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     send_errors(&process, &[("bulk", hour * 3 / 2); 3]);
-    let message = std::iter::repeat_with(next).find(|message| message.contains("firing")).unwrap();
+    let message = next();
     assert!(message.contains(": 1 firing") && message.contains("🔴 `3 bulk orders failed`"), "{message}");
 
     let url = format!("http://{}", process.web);
@@ -331,17 +360,18 @@ fn the_alerts_of_a_folder_that_cannot_be_listed_go_on() {
     fs::write(folder.join("a.yml"), "groups: [{ name: g, rules: [{ alert: Always, expr: vector(1) }] }]").unwrap();
     let rules = json!({ "files": [folder.join("*.yml")], "webhooks": [format!("http://{hook}")] });
     let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
-    let first_status = || {
-        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-        let status = received.recv_timeout(DEADLINE).unwrap()["status"].take();
-        assert!(process.terminate(DEADLINE).unwrap().success());
-        status
-    };
-    assert_eq!(first_status(), "firing");
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    assert_eq!(received.recv_timeout(DEADLINE).unwrap()["status"], "firing");
+    assert!(process.terminate(DEADLINE).unwrap().success());
     // Permissions do not stop root, but a link to itself does.
     fs::remove_dir_all(&folder).unwrap();
     std::os::unix::fs::symlink(&folder, &folder).unwrap();
-    assert_eq!(first_status(), "firing");
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let firing =
+        || get(process.web, "/api/v1/alerts", DEADLINE).unwrap().json().unwrap()["data"]["alerts"].get(0).cloned();
+    assert_eq!(eventually("the alert is restored", firing)["state"], "firing");
+    assert!(process.terminate(DEADLINE).unwrap().success());
+    assert_eq!(received.try_recv().ok(), None);
 }
 
 #[test]

@@ -142,3 +142,15 @@ pub fn url_query(text: &str, bytes_max: usize) -> Result<String, String> {
         _ => Some(letter.to_string().bytes().map(|byte| format!("%{byte:02X}")).collect()),
     })
 }
+
+/// Puts the first letter of each word in upper case, as Go's `strings.Title` does.
+pub fn title(text: &str) -> String {
+    let mut is_start = true;
+    let change = |letter: char| {
+        let mut upper = letter.to_uppercase();
+        let changed = if is_start && upper.len() == 1 { upper.next().unwrap_or(letter) } else { letter };
+        is_start = letter.is_whitespace() || (letter.is_ascii() && !letter.is_ascii_alphanumeric() && letter != '_');
+        changed
+    };
+    text.chars().map(change).collect()
+}

@@ -26,10 +26,11 @@ mod printf;
 mod time;
 
 pub use buffer::TextBuffer;
-pub use builtins::{url_query, wrong_count};
+pub use builtins::{title, url_query, wrong_count};
 pub use environment::{Dialect, Environment, Settings};
 pub use execute::run;
 pub use json::push_json;
 pub use parse::Program;
 pub use printf::{general, print};
+pub use time::{ParsedTime, format_time, parse_time};
 pub use value::{Struct, Value};

@@ -2,6 +2,7 @@
 
 use super::buffer::TextBuffer;
 use super::value::Value;
+use chrono::format::{Parsed, StrftimeItems};
 use chrono::{DateTime, Datelike, Timelike};
 
 const SECOND: i64 = 1_000_000_000;
@@ -20,7 +21,7 @@ const LAYOUT: &[(&str, &str)] = &[
 
 pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, String> {
     if let (Value::Time(time), "Format", [layout]) = (of, name, arguments) {
-        return Ok(Value::text(&format(*time, layout.as_text()?, bytes_max)?));
+        return Ok(Value::text(&format_time(*time, layout.as_text()?, bytes_max)?));
     }
     let result = match of {
         Value::Time(time) => time_method(*time, name, arguments),
@@ -85,7 +86,7 @@ fn rounded(nanos: i128, method: &str, unit: i64) -> i128 {
 }
 
 pub(super) fn time_text(nanos: i64) -> String {
-    format(nanos, "2006-01-02 15:04:05.999999999 -0700 MST", usize::MAX).unwrap_or_default()
+    format_time(nanos, "2006-01-02 15:04:05.999999999 -0700 MST", usize::MAX).unwrap_or_default()
 }
 
 /// `1h2m3.5s`, `250ms`.
@@ -108,26 +109,89 @@ pub(super) fn duration_text(nanos: i64) -> String {
     format!("{sign}{text}")
 }
 
-fn format(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, String> {
-    let (time, mut out, mut rest) = (DateTime::from_timestamp_nanos(nanos), TextBuffer::new(bytes_max), layout);
-    while let Some(first) = rest.chars().next() {
-        let after = &rest[first.len_utf8()..];
+/// A piece of a layout.
+enum Piece<'l> {
+    /// Of a second: its separator, and its zeros or nines.
+    Fraction(char, &'l str),
+    /// An entry of [`LAYOUT`].
+    Element(&'static str, &'static str),
+    Literal(char),
+}
+
+fn pieces(mut layout: &str) -> impl Iterator<Item = Piece<'_>> {
+    std::iter::from_fn(move || {
+        let first = layout.chars().next()?;
+        let after = &layout[first.len_utf8()..];
         let digits =
             &after[..if ".,".contains(first) { after.bytes().take_while(u8::is_ascii_digit).count() } else { 0 }];
         let is_fraction = !digits.is_empty() && ['0', '9'].iter().any(|digit| digits.trim_matches(*digit).is_empty());
-        let (text, length) = if is_fraction {
-            let fraction = format!("{first}{}", &format!("{:09}", time.nanosecond())[..digits.len().min(9)]);
-            let short = fraction.trim_end_matches('0').trim_end_matches(first);
-            (if digits.starts_with('9') { short.to_owned() } else { fraction.clone() }, 1 + digits.len())
-        } else if let Some((element, form)) = LAYOUT.iter().find(|(element, _)| is_element(rest, element)) {
-            (time.format(form).to_string(), element.len())
+        let (piece, length) = if is_fraction {
+            (Piece::Fraction(first, digits), 1 + digits.len())
+        } else if let Some((element, form)) = LAYOUT.iter().find(|(element, _)| is_element(layout, element)) {
+            (Piece::Element(element, form), element.len())
         } else {
-            (first.to_string(), first.len_utf8())
+            (Piece::Literal(first), first.len_utf8())
         };
-        out.append(&text)?;
-        rest = &rest[length..];
+        layout = &layout[length..];
+        Some(piece)
+    })
+}
+
+/// Writes nanoseconds since 1970 in a layout of Go, such as `2006-01-02`. Fails beyond `bytes_max`.
+pub fn format_time(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, String> {
+    let (time, mut out) = (DateTime::from_timestamp_nanos(nanos), TextBuffer::new(bytes_max));
+    for piece in pieces(layout) {
+        out.append(&match piece {
+            Piece::Fraction(separator, digits) => {
+                let fraction = format!("{separator}{}", &format!("{:09}", time.nanosecond())[..digits.len().min(9)]);
+                let short = fraction.trim_end_matches('0').trim_end_matches(separator);
+                if digits.starts_with('9') { short.to_owned() } else { fraction.clone() }
+            }
+            Piece::Element(_, form) => time.format(form).to_string(),
+            Piece::Literal(letter) => letter.to_string(),
+        })?;
     }
     Ok(out.text)
+}
+
+/// A time as it was written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ParsedTime {
+    /// The clock reading, as nanoseconds since 1970.
+    pub shown_nanos: i64,
+    /// How far that clock is ahead of UTC, if the text says so.
+    pub offset_seconds: Option<i32>,
+}
+
+/// Reads a time in a layout of Go. A missing year is 1970, and the name of a zone is ignored.
+pub fn parse_time(layout: &str, text: &str) -> Option<ParsedTime> {
+    let form = |piece| match piece {
+        // Go takes a fraction after the seconds, whether or not the layout has one.
+        Piece::Element("05" | "5", _) => "%S%.f".to_owned(),
+        Piece::Fraction('.', _) => String::new(),
+        Piece::Fraction(_, digits) => format!(",%{}f", digits.len()),
+        Piece::Element("MST", _) => "%Z".to_owned(),
+        Piece::Element(element, _) if element.contains("07") => "%#z".to_owned(),
+        Piece::Element(_, form) => form.to_owned(),
+        Piece::Literal(letter) => letter.to_string().replace('%', "%%"),
+    };
+    let (form, mut parsed) = (pieces(layout).map(form).collect::<String>(), Parsed::new());
+    chrono::format::parse(&mut parsed, text, StrftimeItems::new(&form)).ok()?;
+    let year = parsed.year().or(parsed.year_mod_100().map(|year| year + if year < 69 { 2000 } else { 1900 }));
+    let date = match parsed.ordinal() {
+        Some(day) => chrono::NaiveDate::from_yo_opt(year.unwrap_or(1970), day)?,
+        None => chrono::NaiveDate::from_ymd_opt(
+            year.unwrap_or(1970),
+            parsed.month().unwrap_or(1),
+            parsed.day().unwrap_or(1),
+        )?,
+    };
+    let [half, hour, minute, second, nanos] =
+        [parsed.hour_div_12(), parsed.hour_mod_12(), parsed.minute(), parsed.second(), parsed.nanosecond()]
+            .map(Option::unwrap_or_default);
+    let shown_nanos =
+        date.and_hms_nano_opt(12 * half + hour, minute, second, nanos)?.and_utc().timestamp_nanos_opt()?;
+    Some(ParsedTime { shown_nanos, offset_seconds: parsed.offset() })
 }
 
 /// `Jan` and `Mon` are no elements at the start of a longer word, such as `Month`.

@@ -65,7 +65,7 @@ impl Value {
     }
 
     /// Whether it is not the zero value of its type.
-    pub(super) fn is_true(&self) -> bool {
+    pub fn is_true(&self) -> bool {
         match self {
             Value::Nil => false,
             Value::Bool(truth) => *truth,

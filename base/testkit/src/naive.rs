@@ -106,6 +106,7 @@ fn values_of(field: &Field, record: &Record) -> Vec<Value> {
         Field::Record(RecordField::Message) => [nonempty(&record.message()), attribute("message", record)].concat(),
         Field::Record(field) => own_value(*field, record).into_iter().collect(),
         Field::Attribute(key) => attribute(key, record),
+        Field::Scoped(scope, key) => scope.values(record, key).into_iter().cloned().collect(),
         Field::BodyPath(path) => body_values(&record.body, path.as_str()),
     }
 }
@@ -234,6 +235,7 @@ fn equals(value: &Value, text: &str) -> bool {
         Value::Empty => false,
         Value::Str(found) => **found == *text,
         Value::Int(_) | Value::Double(_) => is_same_number(value, text),
+        Value::Array(values) if values.iter().any(|value| value.is_scalar() && equals(value, text)) => true,
         Value::Bool(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
             value.to_string() == text || printed(value).is_some_and(|printed| printed == text)
         }
@@ -247,26 +249,26 @@ fn is_same_number(value: &Value, text: &str) -> bool {
 /// Whether one of the field's values stands so to the literal. What cannot be compared does not.
 fn compares(field: &Field, comparison: Comparison, literal: &Literal, record: &Record) -> bool {
     let is_so = |ordering: Option<Ordering>| ordering.is_some_and(|ordering| stands_in(ordering, comparison));
+    let elements = |value| if let Value::Array(elements) = value { elements } else { vec![value] };
+    let values: Vec<Value> = values_of(field, record).into_iter().flat_map(elements).collect();
     match (field, literal) {
         (Field::Time, Literal::Time(time)) => is_so(Some(record.position.time.cmp(time))),
         (Field::Record(RecordField::ObservedTime), Literal::Time(time)) => is_so(Some(record.observed.cmp(time))),
         (Field::Level, Literal::Level(level)) => is_so(record.severity.level().map(|found| found.cmp(level))),
         (Field::Time | Field::Level | Field::Record(RecordField::ObservedTime), _)
         | (_, Literal::Time(_) | Literal::Level(_)) => false,
-        (_, Literal::Text(text)) => values_of(field, record).iter().any(|value| match value {
+        (_, Literal::Text(text)) => values.iter().any(|value| match value {
             Value::Str(found) => is_so(Some(found.chars().cmp(text.chars()))),
             _ => false,
         }),
-        (_, Literal::Amount(amount)) => values_of(field, record).iter().any(|value| match value {
+        (_, Literal::Amount(amount)) => values.iter().any(|value| match value {
             Value::Str(found) => {
                 let found = Amount::parse(found).filter(|found| found.kind == amount.kind);
                 is_so(found.and_then(|found| found.quantity.partial_cmp(&amount.quantity)))
             }
             _ => false,
         }),
-        (_, Literal::Number(_) | Literal::Int(_)) => {
-            values_of(field, record).iter().any(|value| is_so(number_ordering(value, literal)))
-        }
+        (_, Literal::Number(_) | Literal::Int(_)) => values.iter().any(|value| is_so(number_ordering(value, literal))),
     }
 }
 

@@ -11,6 +11,9 @@ use service::metrics::Samples;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
+/// The keys of a backend belong to this tenant.
+const BACKEND_TENANT: &str = "default";
+
 /// Shows what is counted anyway, for as long as the cache lives.
 pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
     let cache: Weak<Cache> = Arc::downgrade(cache);
@@ -21,28 +24,21 @@ pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
     });
 }
 
-fn read(cache: &Cache, samples: &mut Samples) {
-    let Counters { tally, counts, keys, waiting, namespaces, .. } = cache.tenants.counters();
-    let limit = cache.tenants.shared().settings.memory.bytes_max();
+fn number(count: usize) -> u64 {
+    u64::try_from(count).unwrap_or(u64::MAX)
+}
 
-    let outcomes =
-        [("read", tally.reads), ("write", tally.writes), ("other", tally.others), ("refused", tally.refused)];
-    for (outcome, count) in outcomes {
-        samples.count(&Metric::Commands.def(), &[outcome], count);
-    }
-    samples.count(&Metric::StoppedScripts.def(), &[], tally.stopped_scripts);
-    let number = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
+fn read(cache: &Cache, samples: &mut Samples) {
+    cache.tenants.all().iter().for_each(|tenant| read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples));
+    let limit = cache.tenants.shared().settings.memory.bytes_max();
+    samples.count(&Metric::StoppedScripts.def(), &[], cache.tenants.counters().tally.stopped_scripts);
     samples.count(&Metric::Clients.def(), &[], number(cache.clients.count()));
     samples.count(&Metric::RefusedClients.def(), &[], cache.clients.totals().1);
-    samples.count(&Metric::WaitingClients.def(), &[], number(waiting));
-    samples.count(&Metric::Keys.def(), &[], number(keys));
-    samples.count(&Metric::RemovedKeys.def(), &["expired"], counts.expired);
-    samples.count(&Metric::RemovedKeys.def(), &["evicted"], counts.evicted);
     samples.count(&Metric::BytesLimit.def(), &[], limit);
     if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
         for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
             for (result, count) in ReadOutcome::NAMES.iter().zip(counts) {
-                samples.count(&Metric::Reads.def(), &[namespace, result], count);
+                samples.count(&Metric::Reads.def(), &[BACKEND_TENANT, namespace, result], count);
             }
         }
         let (keys, bytes) = near.size();
@@ -65,16 +61,29 @@ fn read(cache: &Cache, samples: &mut Samples) {
             samples.count(&Metric::ServiceOutcomes.def(), &[name, outcome], count.load(Ordering::Relaxed));
         }
     }
-    let reads = cache.backend.as_ref().map(|backend| backend.reads.groups());
+}
+
+fn read_tenant(cache: &Cache, tenant: &str, counters: &Counters, samples: &mut Samples) {
+    let Counters { tally, counts, keys, waiting, namespaces, .. } = counters;
+    let outcomes =
+        [("read", tally.reads), ("write", tally.writes), ("other", tally.others), ("refused", tally.refused)];
+    for (outcome, count) in outcomes {
+        samples.count(&Metric::Commands.def(), &[tenant, outcome], count);
+    }
+    samples.count(&Metric::WaitingClients.def(), &[tenant], number(*waiting));
+    samples.count(&Metric::Keys.def(), &[tenant], number(*keys));
+    samples.count(&Metric::RemovedKeys.def(), &[tenant, "expired"], counts.expired);
+    samples.count(&Metric::RemovedKeys.def(), &[tenant, "evicted"], counts.evicted);
+    let reads = cache.backend.as_ref().filter(|_| tenant == BACKEND_TENANT).map(|backend| backend.reads.groups());
     let mut show = |namespace: &str, counts: &Counts| {
         let behind = reads.and_then(|groups| groups.iter().find(|group| group.name == namespace));
         let (hits, misses) = behind.map_or((counts.hits, counts.misses), |group| {
             (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed))
         });
-        samples.count(&Metric::Reads.def(), &[namespace, "hit"], hits);
-        samples.count(&Metric::Reads.def(), &[namespace, "miss"], misses);
-        samples.count(&Metric::Bytes.def(), &[namespace], counts.bytes);
+        samples.count(&Metric::Reads.def(), &[tenant, namespace, "hit"], hits);
+        samples.count(&Metric::Reads.def(), &[tenant, namespace, "miss"], misses);
+        samples.count(&Metric::Bytes.def(), &[tenant, namespace], counts.bytes);
     };
-    show("_all", &counts);
+    show("_all", counts);
     namespaces.iter().for_each(|namespace| show(&namespace.name, &namespace.counts));
 }

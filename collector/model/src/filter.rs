@@ -73,7 +73,8 @@ pub enum Filter {
         /// The regular expression.
         regex: Box<str>,
     },
-    /// The field's whole value is this text, compared exactly; a number or bool is compared by value.
+    /// The field's whole value is this text, compared exactly; a number or bool is compared by value. An array also
+    /// matches if a string, number or bool in it does; so it is with [`Filter::Compare`].
     Equals {
         /// The field.
         field: Field,
@@ -143,6 +144,8 @@ pub enum Field {
     Record(RecordField),
     /// An attribute by its key as sent, or a path into one.
     Attribute(Box<str>),
+    /// Like [`Field::Attribute`], on one level only. TraceQL names such fields; our own language does not.
+    Scoped(AttributeScope, Box<str>),
     /// A field within a structured body; its value is matched like an attribute's.
     BodyPath(BodyPath),
 }
@@ -160,8 +163,38 @@ impl Field {
             Field::EventName => "event_name".to_owned(),
             Field::ScopeName => "scope_name".to_owned(),
             Field::Record(field) => field.name().to_owned(),
-            Field::Attribute(key) => key.to_string(),
+            Field::Attribute(key) | Field::Scoped(_, key) => key.to_string(),
             Field::BodyPath(path) => format!("body.{}", path.as_str()),
+        }
+    }
+}
+
+/// A level of attributes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum AttributeScope {
+    /// Those of the record itself.
+    Record,
+    /// Those of its instrumentation scope.
+    Instrumentation,
+    /// Those of its resource.
+    Resource,
+}
+
+impl AttributeScope {
+    /// The values of a key on this level, or else those at that path.
+    pub fn values<'r>(self, record: &'r crate::Record, key: &str) -> Vec<&'r crate::Value> {
+        match self {
+            AttributeScope::Record => path::at_key_or_path(&record.attributes, key),
+            AttributeScope::Instrumentation | AttributeScope::Resource => self.in_stream(&record.stream, key),
+        }
+    }
+
+    /// Like [`AttributeScope::values`], for the levels that a stream has.
+    pub fn in_stream<'s>(self, stream: &'s crate::Stream, key: &str) -> Vec<&'s crate::Value> {
+        match self {
+            AttributeScope::Record => Vec::new(),
+            AttributeScope::Instrumentation => path::at_key_or_path(&stream.scope, key),
+            AttributeScope::Resource => path::at_key_or_path(&stream.resource, key),
         }
     }
 }

@@ -32,7 +32,7 @@ mod stream;
 mod telemetry;
 mod text_column;
 mod time_range;
-mod trace_filter;
+mod trace_query;
 mod value;
 mod zone;
 
@@ -45,7 +45,7 @@ pub use filter::body_path::BodyPath;
 pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;
-pub use filter::{Comparison, Field, Filter, Literal, RecordField, Term, TextTarget};
+pub use filter::{AttributeScope, Comparison, Field, Filter, Literal, RecordField, Term, TextTarget};
 pub use histogram::{
     BoundsMatch, Bucket, BucketLayout, BucketRange, HISTOGRAM_SCALES, MixedLayouts, NativeHistogram, ResetHint,
     coarser_index, exponential_bound, exponential_index,
@@ -70,6 +70,8 @@ pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;
 pub use text_column::TextColumn;
 pub use time_range::TimeRange;
-pub use trace_filter::TraceFilter;
+pub use trace_query::{
+    Aggregate, BinaryOperator, MetricFunction, MetricStage, Relation, RelationKind, SpanExpr, Spanset, TraceMetric,
+};
 pub use value::{Value, ValueKind};
 pub use zone::{Present, TimeStep, Zone};

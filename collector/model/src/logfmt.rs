@@ -34,7 +34,9 @@ pub fn walk<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, Written<'t>)) -> Op
     let mut rest = line;
     let (mut pairs, mut bare_keys) = (0usize, 0usize);
     while !rest.is_empty() {
+        rest = after_colours(rest);
         let (key, behind) = rest.split_at(key_length(rest)?);
+        let behind = after_colours(behind);
         let (value, behind) = match behind.strip_prefix('=') {
             None => (Written::Nothing, behind),
             Some(value) => match value.strip_prefix('"') {
@@ -84,6 +86,18 @@ impl<'t> Written<'t> {
             Written::Quoted(value) => Word::Quoted(unescaped(value)),
         }
     }
+}
+
+/// Skips the sequences with which a console logger colours its keys.
+#[inline]
+fn after_colours(mut text: &str) -> &str {
+    while let Some(parameters) = text.strip_prefix("\x1b[")
+        && let Some(rest) =
+            parameters.trim_start_matches(|next: char| next.is_ascii_digit() || next == ';').strip_prefix('m')
+    {
+        text = rest;
+    }
+    text
 }
 
 fn key_length(text: &str) -> Option<usize> {

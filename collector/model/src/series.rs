@@ -166,6 +166,13 @@ impl Sample<'_> {
     /// Corrections that add counts are stored at the last millisecond of a slot of this length.
     pub const CORRECTION_SLOT_MS: i64 = 15_000;
 
+    /// The correction for a late delta of a sum, or of one line of a classic histogram. Its one bound tells it from the
+    /// correction of a counted series. It is stored one millisecond before the sample that it changes or adds.
+    pub fn delta_correction(count: f64) -> NativeHistogram {
+        let (layout, reset_hint) = (crate::BucketLayout::Custom([0.0].into()), crate::ResetHint::Delta);
+        NativeHistogram { layout, reset_hint, count, ..NativeHistogram::default() }
+    }
+
     /// A number without a start time.
     pub fn float(time_ms: i64, value: f64) -> Sample<'static> {
         Sample { time_ms, start_ms: 0, value: SampleValue::Float(value) }

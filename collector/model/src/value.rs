@@ -96,6 +96,11 @@ impl Value {
         }
     }
 
+    /// True for a string, a number and a bool.
+    pub fn is_scalar(&self) -> bool {
+        matches!(self, Value::Str(_) | Value::Int(_) | Value::Double(_) | Value::Bool(_))
+    }
+
     /// Appends the text form of the module: exact, and readable as JSON.
     pub fn write_text_form(&self, out: &mut String) {
         match self {

@@ -1,6 +1,6 @@
 //! The list `collector.rules.chats`: chats, and webhooks whose body is a template.
 
-use alerts::{Chat, ChatBody, ChatFormat};
+use alerts::{Chat, ChatBody, ChatFormat, Route};
 use model::LabelSet;
 use rules::{Alert, Notification, Template};
 use schemars::JsonSchema;
@@ -10,7 +10,6 @@ use service::secret::Secret;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// A chat that receives alerts, or a webhook with a templated body.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -47,7 +46,7 @@ pub struct ChatConfig {
 }
 
 fn four_hours() -> ConfigDuration {
-    ConfigDuration(Duration::from_secs(4 * 3_600))
+    ConfigDuration(Route::default().repeat_interval)
 }
 
 fn yes() -> bool {
@@ -61,8 +60,9 @@ impl ChatConfig {
     /// The checked settings, or the errors in its address and in its body. No error shows the address.
     pub(super) fn settings(&self) -> Result<Chat, Vec<ChatError>> {
         let (labels, repeat_interval) = (LabelSet::new(self.label_pairs().collect()), self.repeat_interval.0);
+        let route = Route { labels, repeat_interval, send_resolved: self.send_resolved, ..Route::default() };
         match (self.url(), self.body()) {
-            (Ok(url), Ok(body)) => Ok(Chat { url, body, labels, repeat_interval, send_resolved: self.send_resolved }),
+            (Ok(url), Ok(body)) => Ok(Chat { url, body, route }),
             (url, body) => Err(url.err().into_iter().chain(body.err()).collect()),
         }
     }

@@ -19,7 +19,8 @@ pub struct RetentionRuleConfig {
     #[serde(default)]
     #[schemars(length(max = 256))]
     pub services: Vec<String>,
-    /// The levels that the rule applies to; all by default. A failed span has the level `error`, and any other `none`.
+    /// The levels that the rule applies to; all by default. A failed span has the level `error`, and any other `none`. The rest of
+    /// a failed span's trace is kept as long as that span.
     #[serde(default)]
     pub levels: Vec<RetentionLevel>,
     /// Attributes that the resource must have: `k8s.container.name: istio-proxy`. `*` is a wildcard.

@@ -1,7 +1,7 @@
 //! The section `collector.rules`: recording and alerting rules, and where alerts are sent.
 
 use super::chats::{ChatConfig, is_webhook_address};
-use alerts::{RulesSettings, rule_files};
+use alerts::{ReceiverSettings, Route, RulesSettings, rule_files};
 use basics::TenantName;
 use model::LabelSet;
 use rules::External;
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const KEY: &str = "collector.rules";
 
-/// Recording and alerting rules over metrics, logs and spans, in Prometheus rule files.
+/// Recording and alerting rules over metrics, logs and spans, in the rule files of Prometheus or Loki.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RulesConfig {
@@ -32,12 +32,55 @@ pub struct RulesConfig {
     pub alertmanagers: Vec<String>,
     /// URLs that receive alerts by POST, in the format of Alertmanager's webhooks.
     pub webhooks: Vec<String>,
+    /// How alerts are grouped and repeated for `webhooks`.
+    pub webhook_route: RouteConfig,
     /// Chats that receive alerts, and webhooks with a templated body.
     pub chats: Vec<ChatConfig>,
     /// Labels added to every outgoing alert that does not already have them; `$externalLabels` in templates.
     pub external_labels: BTreeMap<String, String>,
     /// The public URL of this collector, used for links in alerts and for agents; `$externalURL` in templates.
     pub external_url: String,
+}
+
+/// The keys of an Alertmanager route.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RouteConfig {
+    /// Alerts with equal values of these labels share a message. `["..."]` sends each alert alone.
+    pub group_by: Vec<String>,
+    /// How long the first message of a group waits for more alerts.
+    #[schemars(extend("x-most" = "1d"))]
+    pub group_wait: ConfigDuration,
+    /// The shortest time between two messages of a group.
+    #[schemars(extend("x-most" = "1d"))]
+    pub group_interval: ConfigDuration,
+    /// How often to resend a group that is still firing.
+    #[schemars(extend("x-least" = "1m"))]
+    pub repeat_interval: ConfigDuration,
+    /// Whether to send a notification when an alert resolves.
+    pub send_resolved: bool,
+}
+
+impl Default for RouteConfig {
+    fn default() -> Self {
+        let Route { group_by, group_wait, group_interval, repeat_interval, send_resolved, .. } = Route::default();
+        let [group_wait, group_interval, repeat_interval] =
+            [group_wait, group_interval, repeat_interval].map(ConfigDuration);
+        RouteConfig { group_by, group_wait, group_interval, repeat_interval, send_resolved }
+    }
+}
+
+impl RouteConfig {
+    fn settings(&self) -> Route {
+        Route {
+            labels: LabelSet::default(),
+            group_by: self.group_by.clone(),
+            group_wait: self.group_wait.0,
+            group_interval: self.group_interval.0,
+            repeat_interval: self.repeat_interval.0,
+            send_resolved: self.send_resolved,
+        }
+    }
 }
 
 impl Default for RulesConfig {
@@ -48,6 +91,7 @@ impl Default for RulesConfig {
             tenant: "default".to_owned(),
             alertmanagers: Vec::new(),
             webhooks: Vec::new(),
+            webhook_route: RouteConfig::default(),
             chats: Vec::new(),
             external_labels: BTreeMap::new(),
             external_url: String::new(),
@@ -86,9 +130,12 @@ impl RulesConfig {
             files: self.files.clone(),
             interval: self.interval.0,
             tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
-            alertmanagers: self.alertmanagers.clone(),
-            webhooks: self.webhooks.clone(),
-            chats: self.chats.iter().filter_map(|chat| chat.settings().ok()).collect(),
+            receivers: ReceiverSettings {
+                alertmanagers: self.alertmanagers.clone(),
+                webhooks: self.webhooks.clone(),
+                webhook_route: self.webhook_route.settings(),
+                chats: self.chats.iter().filter_map(|chat| chat.settings().ok()).collect(),
+            },
         }
     }
 

@@ -193,6 +193,7 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         "/api/v1/labels" => &["", "limit=1"],
         "/api/v1/traces/{trace_id}" => &["", "compact=true"],
         "/api/operations" | "/api/v3/operations" | "/api/traces" => &["service=bank"],
+        _ if path.starts_with("/tempo/api/metrics/") => &["q=%7B%7D|rate()+by+(name)&since=1d"],
         "/tempo/api/search" => &["q=%7Bstatus=error%7D"],
         _ if path.ends_with("/search") && !path.contains("/traces/") => &["explain=true", "q=absent+usr:anna&why=true"],
         _ if path.ends_with("/query") => {

@@ -332,7 +332,8 @@ impl Harness {
     pub(super) fn move_log_of_metrics(&self) {
         let MetricComponents { fleet, history, ingest, .. } = self.components.metrics.clone();
         let (clock, instance) = (Arc::new(SystemClock::new()), "here".to_owned());
-        let own = OwnMetrics { registry: Registry::new(), fleet, history, ingest, clock, instance };
+        let rules = self.components.book.clone();
+        let own = OwnMetrics { registry: Registry::new(), fleet, history, ingest, rules, clock, instance };
         own.move_log();
         eventually("the log of metrics has moved", || own.fleet.next() > own.history.sealed());
     }

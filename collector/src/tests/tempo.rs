@@ -231,8 +231,8 @@ async fn the_connection_is_tested_and_what_is_not_understood_leads_to_our_own_se
     assert_eq!(sender.get("/tempo/api/status/buildinfo").await["version"], "2.8.0");
     assert_eq!(sender.get("/tempo/api/search").await["traces"], json!([]));
     for (target, part) in [
-        (format!("search?q={}", encoded("{} >> {}")), "outrigger traces"),
-        (format!("metrics/query_range?q={}", encoded("{} | rate()")), "outrigger traces"),
+        (format!("search?q={}", encoded("{ parent.a = 1 }")), "outrigger traces"),
+        (format!("metrics/query_range?q={}", encoded("{} | compare({})")), "outrigger traces"),
         ("search?tags=a".to_owned(), "name=value"),
         ("search?start=yesterday".to_owned(), "seconds"),
     ] {

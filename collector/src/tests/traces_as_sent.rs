@@ -44,7 +44,7 @@ impl Sender {
         let of_service = |span: &Value| {
             let resource = [("service.name", &span["service"]), ("region", &json!("eu"))];
             let resource = resource.map(|(key, value)| json!({ "key": key, "value": { "stringValue": value } }));
-            json!({ "resource": { "attributes": resource }, "scopeSpans": [{ "spans": [span] }] })
+            json!({ "resource": { "attributes": resource }, "scopeSpans": [{ "scope": span["scope"], "spans": [span] }] })
         };
         let body = json!({ "resourceSpans": spans.iter().map(of_service).collect::<Value>() }).to_string();
         assert_eq!(self.collector.otlp(post("/v1/traces", &[("content-type", JSON)], body)).await.status, 200);
@@ -147,4 +147,50 @@ async fn a_long_job_that_just_ended_is_found_and_its_message_is_a_dependency() {
         assert_eq!(calls["data"], json!([{ "parent": "order", "child": "bill", "callCount": 4, "source": "" }]));
     };
     sender.check(check).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_span_that_comes_again_in_another_request_is_stored_once_unless_it_has_changed() {
+    let sender = Sender::start();
+    let (root, call) = (sender.span("shop", SERVER, (1, 1, 0), 0, 90), sender.span("shop", CLIENT, (1, 2, 1), 1, 80));
+    let callee = sender.span("pay", SERVER, (1, 3, 2), 5, 70);
+    sender.send(&[root.clone(), call.clone()]).await;
+    sender.send(&[call.clone(), callee.clone(), root]).await;
+    sender.send(&[callee]).await;
+    let check = async || {
+        assert_eq!(each(&sender.get("/api/v1/services").await["services"], "/requests"), json!([1, 1]));
+        assert_eq!(sender.get("/api/dependencies").await["data"][0]["callCount"], 1);
+        assert_eq!(sender.get("/api/v1/spans/query?q=*%20%7C%20stats%20count()").await["rows"], json!([[3]]));
+    };
+    sender.check(check).await;
+    let mut changed = call.clone();
+    changed["attributes"] = json!([{ "key": "late", "value": { "boolValue": true } }]);
+    sender.send(&[call, changed]).await;
+    assert_eq!(sender.get("/api/v1/spans/search?q=late:true").await["records"].as_array().unwrap().len(), 1);
+    let account = sender.collector.components.spans.ingest.ledger().view().into_values().next().unwrap();
+    assert_eq!((account.received, account.stored, account.dropped["duplicate"]), (8, 4, 4));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cut_lists_of_traces_say_so() {
+    let sender = Sender::start();
+    let consumer = |trace: u32, messages: u32| {
+        let mut span = sender.span("bill", 5, (trace, 1, 0), 1_000, 10);
+        let link = |number| json!({ "traceId": trace_id(number), "spanId": "0000000000000001" });
+        span["links"] = (1..=messages).map(link).collect();
+        span
+    };
+    let producers = (1..=12).map(|trace| sender.span("order", 4, (trace, 1, 0), trace.into(), 5));
+    sender.send(&producers.chain([consumer(100, 8), consumer(101, 12)]).collect::<Vec<_>>()).await;
+    for (trace, shown, has_more) in [(100, 9, false), (101, 11, true)] {
+        let journey = sender.get(&format!("/api/v1/traces/{}/journey", trace_id(trace))).await;
+        assert_eq!((journey["traces"].as_array().unwrap().len(), &journey["has_more"]), (shown, &json!(has_more)));
+    }
+    for (limit, has_more) in [(13, true), (14, false)] {
+        assert_eq!(sender.get(&format!("/api/v1/traces/search?limit={limit}")).await["has_more"], has_more);
+    }
+    for (limit, jobs) in [(1, 2), (2, 1)] {
+        let names = sender.get(&format!("/tempo/api/search/tag/name/values?limit={limit}")).await;
+        assert_eq!(names["metrics"], json!({ "completedJobs": 1, "totalJobs": jobs }));
+    }
 }

@@ -24,6 +24,12 @@ pub(super) fn drawn(response: &Journey) -> String {
         );
         text.push_str(&super::clock_lines(trace.clock_skews.as_deref()));
         push(&mut text, format_args!("{}\n", Table::new(trace.steps.iter().map(row)).align_right(0..2).indent(2)));
+        if trace.has_more {
+            text.push_str("  this trace is too large to summarise in full\n");
+        }
+    }
+    if response.has_more {
+        text.push_str("more traces are linked than are shown\n");
     }
     text
 }

@@ -101,7 +101,8 @@ fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     process.kill().unwrap();
 
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    assert_eq!(next(), first);
+    let restored = || read(process.web, "/api/v1/alerts")["data"]["alerts"].get(0).cloned();
+    assert_eq!(eventually("the alert is restored", restored)["state"], "firing");
     let exported = dir.path().join("exported.yml");
     fs::write(&exported, text(&read(process.web, "/api/v1/rules/saved")["yaml"])).unwrap();
     let checked = Command::new(binary_path()).arg("check").arg(&exported).output().unwrap();

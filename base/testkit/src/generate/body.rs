@@ -150,6 +150,7 @@ pub fn logfmt_body() -> impl Strategy<Value = String> {
     let piece = prop_oneof![
         4 => (select(PATHS), plain).prop_map(|(key, value)| format!("{key}={value}")),
         3 => (select(PATHS), quoted).prop_map(|(key, value)| format!("{key}={value}")),
+        1 => select(PATHS).prop_map(|key| format!("\x1b[36m{key}\x1b[0m=5")),
         2 => select(PATHS).prop_map(str::to_owned),
         1 => select(&["=", "\"", "=x", "a=\"x\"y", "a=\"\\n\\t\\q\""][..]).prop_map(str::to_owned),
     ];

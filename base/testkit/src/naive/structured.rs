@@ -168,6 +168,14 @@ fn json_number(rest: &mut &str) -> Option<Value> {
     Some(double.filter(|_| is_exact).map_or_else(|| Value::Str(number.into()), Value::Double))
 }
 
+/// The text after any colour codes at its start.
+fn without_colours(text: &str) -> &str {
+    match text.strip_prefix("\x1b[").and_then(|code| code.split_once('m')) {
+        Some((numbers, rest)) if numbers.chars().all(|sign| "0123456789;".contains(sign)) => without_colours(rest),
+        _ => text,
+    }
+}
+
 /// The pairs and bare keys of a logfmt line.
 fn logfmt(text: &str) -> Option<Value> {
     let line = text.trim();
@@ -178,11 +186,13 @@ fn logfmt(text: &str) -> Option<Value> {
     let (mut pairs, mut bare) = (0, 0);
     let mut rest = line;
     while !rest.is_empty() {
+        rest = without_colours(rest);
         let ends_key = |next: char| next.is_whitespace() || next.is_control() || matches!(next, '=' | '"');
         let (key, behind) = rest.split_at(rest.find(ends_key).unwrap_or(rest.len()));
         if key.is_empty() {
             return None;
         }
+        let behind = without_colours(behind);
         let value = match behind.strip_prefix('=') {
             None => {
                 bare += 1;

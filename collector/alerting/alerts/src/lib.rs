@@ -18,7 +18,7 @@ mod silences;
 mod tenant_label;
 
 pub use notifier::deliveries::{Delivery, ReceiverHealth};
-pub use notifier::{AlertReceiver, AlertReceivers, Chat, ChatBody, ChatFormat, Notifier};
+pub use notifier::{AlertReceiver, AlertReceivers, Chat, ChatBody, ChatFormat, Notifier, ReceiverSettings, Route};
 pub use registry::{EvaluatedBy, RuleRegistry, RuleSource};
 pub use runner::{Leadership, LeadershipResources, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
 pub use saved_rules::{NewRule, SAVED_RULES_FILE, SavedRule, name_taken, signal_named};

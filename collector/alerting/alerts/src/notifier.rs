@@ -8,13 +8,16 @@
 //! - a message to a webhook or a chat has the alerts of one tenant;
 //! - the path and query of a receiver's URL are secret: they appear in no log and no response.
 //!
-//! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again.
+//! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again. The [`route`] of
+//! a webhook or a chat passes on those that are not in its [`log`].
 
 mod bodies;
 mod chat;
 pub(crate) mod deliveries;
 mod formats;
+mod log;
 mod refused;
+mod route;
 mod silence_copies;
 
 use crate::silences::Silences;
@@ -22,13 +25,13 @@ use crate::tenant_label::TENANT_LABEL;
 use basics::error_chain;
 use bodies::{for_alertmanager, for_webhook};
 use bytes::Bytes;
-use chat::Notified;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use model::LabelSet;
 use parking_lot::{Mutex, MutexGuard};
 use refused::Refused;
+use route::Router;
 use rules::{Alert, AlertState};
 use serde_json::Value;
 use service::Shutdown;
@@ -41,7 +44,9 @@ use tokio::task::JoinSet;
 
 pub use chat::{Chat, ChatBody};
 pub use formats::ChatFormat;
+pub(crate) use log::NotificationLog;
 pub use refused::AlertReceiver;
+pub use route::Route;
 
 /// Longest wait for a response.
 const DEADLINE: Duration = Duration::from_secs(10);
@@ -64,21 +69,39 @@ const UNSENT_MAX: usize = 10_000;
 const DELIVERED_MAX: usize = 100_000;
 /// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.
 const STOP_GRACE: Duration = Duration::from_millis(500);
+/// The shortest time between two writes of the notification log.
+const LOG_PAUSE: Duration = Duration::from_millis(200);
 
 /// Alerts to be sent.
 #[derive(Debug)]
-pub struct AlertBatch {
+pub(crate) struct AlertBatch {
     /// Firing or resolved.
-    pub alerts: Vec<Alert>,
+    pub(crate) alerts: Vec<Alert>,
     /// How long a firing alert stays valid without an update.
-    pub validity: Duration,
+    pub(crate) validity: Duration,
     /// The address at which people reach this collector; may be empty.
-    pub external_url: String,
+    pub(crate) external_url: String,
+}
+
+/// Where alerts are sent.
+#[derive(Debug, Clone, Default)]
+pub struct ReceiverSettings {
+    /// The URLs of Alertmanagers.
+    pub alertmanagers: Vec<String>,
+    /// The URLs of webhooks.
+    pub webhooks: Vec<String>,
+    /// How often webhooks are notified.
+    pub webhook_route: Route,
+    /// Chats, and webhooks with a template.
+    pub chats: Vec<Chat>,
 }
 
 /// The task that sends alerts.
 pub struct Notifier {
     receivers: Vec<Arc<Receiver>>,
+    log: Arc<Mutex<NotificationLog>>,
+    /// Signals that the log is behind.
+    delivered: Arc<Notify>,
     news: mpsc::Receiver<AlertBatch>,
     silences: Arc<Silences>,
 }
@@ -110,6 +133,18 @@ impl AlertReceivers {
         self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.unsent().counts()))
     }
 
+    /// Writes the notification log.
+    async fn save(&self, log: Arc<Mutex<NotificationLog>>) {
+        let receivers = self.0.clone();
+        let written = tokio::task::spawn_blocking(move || {
+            // The lock orders a write that was given up before the last one.
+            let mut log = log.lock();
+            let notices = |one: &Arc<Receiver>| Some((one.id, one.unsent().router.as_ref()?.delivered()));
+            log.write(&receivers.iter().filter_map(notices).collect());
+        });
+        basics::ignore_error(written.await, "a missing log only repeats messages");
+    }
+
     /// Whether the last attempt to reach some receiver has failed.
     pub fn is_any_away(&self) -> bool {
         self.0.iter().any(|receiver| receiver.unsent().is_away)
@@ -118,6 +153,8 @@ impl AlertReceivers {
 
 struct Receiver {
     name: String,
+    /// Identifies it in the notification log, wherever it is in the configuration.
+    id: u64,
     url: String,
     kind: ReceiverKind,
     client: HttpClient,
@@ -128,8 +165,8 @@ struct Receiver {
 
 enum ReceiverKind {
     Alertmanager,
-    Webhook,
-    Chat(Chat),
+    Webhook(Route),
+    Chat(ChatBody),
 }
 
 /// The alerts that a receiver has not accepted yet.
@@ -141,8 +178,8 @@ struct UnsentAlerts {
     external_url: String,
     /// The tenant of the last message to a webhook or a chat. Tenants take turns, however many alerts each has.
     last_tenant: String,
-    /// The name of the alerts in each tenant's last message. They take turns too, so one that fails delays no other.
-    last_names: BTreeMap<String, String>,
+    /// The group of each tenant's last message. Groups take turns too, so one that fails delays no other.
+    last_groups: BTreeMap<String, LabelSet>,
     /// When each firing alert was first accepted.
     delivered: BTreeMap<LabelSet, Instant>,
     /// Of an Alertmanager: the ids of the silences that it has.
@@ -157,8 +194,8 @@ struct UnsentAlerts {
     last_failure: Option<(Instant, String)>,
     /// How long the last response asked to wait.
     retry_after: Duration,
-    /// Empty unless the receiver is a chat.
-    announced: Notified,
+    /// `None` for an Alertmanager, which routes alerts itself.
+    router: Option<Router>,
     refused: Refused,
     counts: AlertCounts,
 }
@@ -174,18 +211,27 @@ impl UnsentAlerts {
     }
 
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
-    fn add(&mut self, news: &AlertBatch, chat: Option<&Chat>) -> u64 {
+    fn add(&mut self, news: &AlertBatch, now: Instant) -> u64 {
         self.validity = news.validity;
         self.external_url.clone_from(&news.external_url);
+        let all = || route::Selected { to_send: news.alerts.clone(), withdrawn: Vec::new() };
+        let selected = self.router.as_mut().map_or_else(all, |router| router.select(news, now));
+        selected.withdrawn.iter().for_each(|labels| _ = self.alerts.remove(labels));
+        for alert in
+            news.alerts.iter().filter(|alert| self.router.as_ref().is_some_and(|router| router.has_told(alert)))
+        {
+            // It was delivered before a restart.
+            if self.delivered.len() < DELIVERED_MAX {
+                self.delivered.entry(alert.labels.clone()).or_insert(now);
+            }
+        }
         let mut dropped = 0;
-        for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.announced.select(chat, news)) {
+        for alert in selected.to_send {
             if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
                 dropped += 1;
             } else {
-                self.alerts.insert(alert.labels.clone(), alert.clone());
-                if chat.is_some() {
-                    self.announced.note(alert, news);
-                }
+                self.router.iter_mut().for_each(|router| router.note_queued(&alert, news));
+                self.alerts.insert(alert.labels.clone(), alert);
             }
         }
         self.counts.dropped += dropped;
@@ -194,22 +240,44 @@ impl UnsentAlerts {
 
     /// Notes the silenced alerts of some news. An older state of them that still waits must not be sent later.
     fn withhold(&mut self, silenced: &[Alert], news: &AlertBatch) {
+        let Some(router) = &mut self.router else { return };
         for alert in silenced {
-            match self.alerts.remove(&alert.labels) {
-                Some(waiting) => self.announced.forget(&waiting),
-                None => self.announced.prolong(alert, news),
-            }
+            router.note_silenced(alert, news);
+            self.alerts.remove(&alert.labels).iter().for_each(|waiting| router.note_unsent(waiting));
         }
     }
 
-    /// The alerts of the next message to a webhook or a chat: those of one tenant and name.
-    fn next_group(&mut self, most: usize) -> Vec<Alert> {
-        let groups = || self.alerts.keys().map(group_of);
-        let tenant = next_in_turn(groups().map(|(tenant, _)| tenant), &mut self.last_tenant);
-        let names = groups().filter(|(of, _)| *of == tenant).map(|(_, name)| name);
-        let name = next_in_turn(names, self.last_names.entry(tenant.to_owned()).or_default());
-        let group = self.alerts.values().filter(|alert| group_of(&alert.labels) == (tenant, name));
-        group.take(most).cloned().collect()
+    /// The alerts of the next message. Without any, the error says when a waiting group is due.
+    fn next_message(&mut self, most: usize, now: Instant) -> Result<Vec<Alert>, Option<Instant>> {
+        let Some(router) = &self.router else {
+            return Some(self.alerts.values().take(most).cloned().collect::<Vec<_>>())
+                .filter(|all| !all.is_empty())
+                .ok_or(None);
+        };
+        let mut groups = BTreeMap::<LabelSet, Vec<&Alert>>::new();
+        self.alerts
+            .values()
+            .for_each(|alert| groups.entry(router.route.group_of(&alert.labels)).or_default().push(alert));
+        let first_due = groups.keys().filter_map(|group| router.due(group)).min();
+        groups.retain(|group, _| router.due(group).is_none_or(|due| due <= now));
+        let tenants = groups.keys().map(|group| group.get(TENANT_LABEL));
+        let tenant = next_in_turn(tenants, self.last_tenant.as_str()).ok_or(first_due)?;
+        tenant.clone_into(&mut self.last_tenant);
+        let last = self.last_groups.entry(tenant.to_owned()).or_default();
+        let group = next_in_turn(groups.keys().filter(|group| group.get(TENANT_LABEL) == tenant), last).ok_or(None)?;
+        last.clone_from(group);
+        Ok(groups[group].iter().take(most).map(|alert| (*alert).clone()).collect())
+    }
+
+    /// Notes that the receiver has accepted these alerts of one message.
+    fn note_delivered(&mut self, alerts: &[Alert], now: Instant) {
+        self.forget(alerts);
+        let (Some(router), Some(first)) = (&mut self.router, alerts.first()) else { return };
+        alerts.iter().for_each(|alert| router.note_delivered(alert));
+        // The rest of a group that does not fit into one message follows at once.
+        if alerts.len() != MESSAGE_ALERTS_MAX {
+            router.note_flushed(&router.route.group_of(&first.labels), now);
+        }
     }
 
     /// Removes the alerts that were sent, unless they have a newer state.
@@ -222,15 +290,9 @@ impl UnsentAlerts {
     }
 }
 
-/// Returns the first name after `last` in a circle, which becomes `last`.
-fn next_in_turn<'a>(names: impl Iterator<Item = &'a str>, last: &mut String) -> &'a str {
-    let next = names.min_by_key(|name| (*name <= last.as_str(), *name)).unwrap_or_default();
-    next.clone_into(last);
-    next
-}
-
-fn group_of(labels: &LabelSet) -> (&str, &str) {
-    (labels.get(TENANT_LABEL), labels.get("alertname"))
+/// Returns the first item after `last` in a circle.
+fn next_in_turn<'a, T: Ord + ?Sized>(items: impl Iterator<Item = &'a T>, last: &T) -> Option<&'a T> {
+    items.min_by_key(|item| (*item <= last, *item))
 }
 
 /// Splits alerts into the silenced ones and the others. Many alerts and silences take too long for the event loop.
@@ -253,29 +315,46 @@ enum SendOutcome {
 }
 
 impl Notifier {
-    /// Creates a sender for these addresses.
-    pub fn new(
-        alertmanagers: &[String],
-        webhooks: &[String],
-        chats: &[Chat],
+    /// Creates a sender for these receivers, and reads the log.
+    pub(crate) fn new(
+        settings: &ReceiverSettings,
+        mut log: NotificationLog,
         news: mpsc::Receiver<AlertBatch>,
         silences: Arc<Silences>,
     ) -> Notifier {
+        let ReceiverSettings { alertmanagers, webhooks, webhook_route, chats } = settings;
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
         let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
-            (format!("alertmanagers[{index}]"), format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager)
+            let url = format!("{}/api/v2/alerts", trimmed(url));
+            (format!("alertmanagers[{index}]"), url, ReceiverKind::Alertmanager, None)
         });
-        let hooks = webhooks.iter().enumerate();
-        let hooks = hooks.map(|(index, url)| (format!("webhooks[{index}]"), url.clone(), ReceiverKind::Webhook));
+        let hooks = webhooks.iter().enumerate().map(|(index, url)| {
+            (
+                format!("webhooks[{index}]"),
+                url.clone(),
+                ReceiverKind::Webhook(webhook_route.clone()),
+                Some(webhook_route),
+            )
+        });
         let chats = chats.iter().enumerate().map(|(index, chat)| {
             let key = format!("chats[{index}] ({})", chat.body.name());
-            (key, chat.url.expose().clone(), ReceiverKind::Chat(chat.clone()))
+            (key, chat.url.expose().clone(), ReceiverKind::Chat(chat.body.clone()), Some(&chat.route))
         });
-        let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind)| {
-            let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
-            Arc::new(Receiver { name: format!("{key} {}", origin_of(&url)), url, kind, client, unsent, changed })
+        let logged = log.read();
+        let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind, route)| {
+            let id = receiver_id(&url, &kind, route);
+            let router = route.map(|route| Router::new(route.clone(), logged.get(&id).cloned().unwrap_or_default()));
+            let (client, unsent) = (client(&url), Mutex::new(UnsentAlerts { router, ..UnsentAlerts::default() }));
+            let name = format!("{key} {}", origin_of(&url));
+            Arc::new(Receiver { name, id, url, kind, client, unsent, changed: Notify::new() })
         });
-        Notifier { receivers: receivers.collect(), news, silences }
+        Notifier {
+            receivers: receivers.collect(),
+            log: Arc::new(Mutex::new(log)),
+            delivered: Arc::default(),
+            news,
+            silences,
+        }
     }
 
     /// Returns a shared view of its receivers.
@@ -285,9 +364,19 @@ impl Notifier {
 
     /// Sends until rule evaluation ends. Requests in flight are abandoned soon after `shutdown`.
     pub async fn run(mut self, shutdown: Shutdown) {
+        let (log, receivers) = (self.log.clone(), self.receivers());
+        let delivered = self.delivered.clone();
+        let logging = async {
+            loop {
+                delivered.notified().await;
+                receivers.save(log.clone()).await;
+                tokio::time::sleep(LOG_PAUSE).await;
+            }
+        };
         let sending = async {
             let all = || self.receivers.iter().cloned();
-            let mut telling: JoinSet<()> = all().map(|receiver| receiver.run(self.silences.clone())).collect();
+            let mut telling: JoinSet<()> =
+                all().map(|receiver| receiver.run(self.silences.clone(), self.delivered.clone())).collect();
             let managers = all().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
             // These end when they are dropped.
             let _copying: JoinSet<()> =
@@ -298,7 +387,7 @@ impl Notifier {
                 for receiver in &self.receivers {
                     match receiver.kind {
                         ReceiverKind::Alertmanager => receiver.add(&news),
-                        ReceiverKind::Webhook | ReceiverKind::Chat(_) => {
+                        ReceiverKind::Webhook(_) | ReceiverKind::Chat(_) => {
                             receiver.unsent().withhold(&silenced, &news);
                             receiver.add(&audible);
                         }
@@ -320,6 +409,10 @@ impl Notifier {
         tokio::select! {
             () = sending => {}
             () = given_up => tracing::info!("unsent alerts are sent after the next start, if they still fire"),
+            () = logging => {}
+        }
+        if receivers.counts().any(|(_, counts)| counts.sent > 0) {
+            receivers.save(log).await;
         }
     }
 }
@@ -329,12 +422,12 @@ impl Receiver {
         self.unsent.lock()
     }
 
-    fn chat(&self) -> Option<&Chat> {
+    fn chat(&self) -> Option<&ChatBody> {
         if let ReceiverKind::Chat(chat) = &self.kind { Some(chat) } else { None }
     }
 
     fn add(&self, news: &AlertBatch) {
-        let dropped = self.unsent().add(news, self.chat());
+        let dropped = self.unsent().add(news, Instant::now());
         if dropped > 0 {
             let receiver = self.name.as_str();
             tracing::error!(receiver, dropped, "alerts dropped: {UNSENT_MAX} are already queued for this receiver");
@@ -342,37 +435,40 @@ impl Receiver {
         self.changed.notify_one();
     }
 
-    async fn run(self: Arc<Self>, silences: Arc<Silences>) {
-        let mut pause = PAUSE.0;
+    async fn run(self: Arc<Self>, silences: Arc<Silences>, delivered: Arc<Notify>) {
+        let (mut pause, most) = (PAUSE.0, if self.chat().is_some() { UNSENT_MAX } else { MESSAGE_ALERTS_MAX });
         loop {
-            let (alerts, timeout, is_last) = {
+            let (next, timeout, is_last) = {
                 let mut unsent = self.unsent();
-                let alerts = match self.kind {
-                    ReceiverKind::Alertmanager => unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect(),
-                    ReceiverKind::Webhook => unsent.next_group(MESSAGE_ALERTS_MAX),
-                    ReceiverKind::Chat(_) => unsent.next_group(UNSENT_MAX),
-                };
-                (alerts, unsent.validity, unsent.is_last)
+                (unsent.next_message(most, Instant::now()), unsent.validity, unsent.is_last)
             };
-            if alerts.is_empty() {
-                if is_last {
-                    return;
+            let alerts = match next {
+                Ok(alerts) => alerts,
+                // A group that is not due is not in the log either, so it is sent after the next start.
+                Err(_) if is_last => return,
+                Err(due) => {
+                    let wait = due.map_or(Duration::MAX, |due| due.saturating_duration_since(Instant::now()));
+                    basics::ignore_error(tokio::time::timeout(wait, self.changed.notified()).await, "a group is due");
+                    continue;
                 }
-                self.changed.notified().await;
-                continue;
-            }
+            };
             if !matches!(self.kind, ReceiverKind::Alertmanager) {
                 // A silence may have begun while they waited.
                 let (silenced, _) = split_silenced(&silences, &alerts).await;
                 if !silenced.is_empty() {
                     let mut unsent = self.unsent();
                     unsent.forget(&silenced);
-                    silenced.iter().for_each(|alert| unsent.announced.forget(alert));
+                    if let Some(router) = &mut unsent.router {
+                        silenced.iter().for_each(|alert| router.note_unsent(alert));
+                    }
                     continue;
                 }
             }
             let receiver = self.name.as_str();
             let delivery = self.tell(&alerts, timeout).await;
+            if self.unsent().router.is_some() {
+                delivered.notify_one();
+            }
             let was_away = std::mem::replace(&mut self.unsent().is_away, delivery.is_err());
             match delivery {
                 Ok(()) => {
@@ -448,7 +544,7 @@ impl Receiver {
     fn note_sent(&self, alerts: &[Alert]) {
         let mut unsent = self.unsent();
         unsent.counts.sent += alerts.len() as u64;
-        unsent.forget(alerts);
+        unsent.note_delivered(alerts, Instant::now());
         for alert in alerts {
             unsent.refused.forget(alert);
             if alert.state != AlertState::Firing {
@@ -483,10 +579,10 @@ impl Receiver {
         let external_url = self.unsent().external_url.clone();
         let body = match &self.kind {
             ReceiverKind::Alertmanager => for_alertmanager(alerts, timeout, &external_url).to_string(),
-            ReceiverKind::Webhook => for_webhook(alerts, &external_url).to_string(),
+            ReceiverKind::Webhook(route) => for_webhook(alerts, route, &external_url).to_string(),
             ReceiverKind::Chat(chat) => {
                 // A template over many alerts takes too long for the event loop.
-                let (body, alerts) = (chat.body.clone(), alerts.to_vec());
+                let (body, alerts) = (chat.clone(), alerts.to_vec());
                 match tokio::task::spawn_blocking(move || body.of(&alerts, &external_url)).await {
                     Ok(Ok(body)) => body,
                     Ok(Err(reason)) => return SendOutcome::Refused(reason),
@@ -494,8 +590,7 @@ impl Receiver {
                 }
             }
         };
-        let headers =
-            self.chat().map_or_else(|| vec![("content-type", "application/json")], |chat| chat.body.headers());
+        let headers = self.chat().map_or_else(|| vec![("content-type", "application/json")], ChatBody::headers);
         let request =
             headers.into_iter().fold(Request::post(&self.url), |request, (name, text)| request.header(name, text));
         let request = match request.body(Full::new(Bytes::from(body))) {
@@ -519,6 +614,14 @@ impl Receiver {
             Err(_) => SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs())),
         }
     }
+}
+
+/// A hash of what tells two receivers apart. Telegram's chats share a URL.
+fn receiver_id(url: &str, kind: &ReceiverKind, route: Option<&Route>) -> u64 {
+    let chat_id = if let ReceiverKind::Chat(ChatBody::Ready { chat_id, .. }) = kind { chat_id.as_str() } else { "" };
+    let own = [("__url__", url), ("__chat__", chat_id)].map(|(name, value)| (name.into(), value.into()));
+    let matched = route.iter().flat_map(|route| route.labels.iter().cloned());
+    rules::fingerprint(&LabelSet::new(matched.chain(own).collect()))
 }
 
 /// An address without the path: webhooks have their secret in it.

@@ -130,6 +130,12 @@ impl RuleRegistry {
         *tenant == self.of_files.lock().0
     }
 
+    /// The tenant of the rule files, and the texts of their queries.
+    pub fn file_queries(&self) -> (TenantName, Vec<String>) {
+        let (tenant, groups) = self.of_files.lock().clone();
+        (tenant, groups.iter().flat_map(|group| &group.rules).map(|view| view.rule.query_text().to_owned()).collect())
+    }
+
     /// The groups of the rule files, if they are this tenant's.
     pub fn file_groups(&self, tenant: &TenantName) -> Groups {
         let (owner, groups) = &*self.of_files.lock();

@@ -10,7 +10,7 @@ mod leadership;
 mod published;
 mod saved;
 
-use crate::notifier::{AlertBatch, AlertReceivers, Chat, Notifier};
+use crate::notifier::{AlertBatch, AlertReceivers, NotificationLog, Notifier, ReceiverSettings};
 use crate::registry::RuleRegistry;
 use crate::rule_files;
 use crate::search::StoredRecords;
@@ -62,12 +62,8 @@ pub struct RulesSettings {
     pub interval: Duration,
     /// The tenant whose data the rule files cover.
     pub tenant: TenantName,
-    /// The URLs of Alertmanagers.
-    pub alertmanagers: Vec<String>,
-    /// The URLs of webhooks.
-    pub webhooks: Vec<String>,
-    /// Chats, and webhooks with a template.
-    pub chats: Vec<Chat>,
+    /// Where alerts are sent.
+    pub receivers: ReceiverSettings,
     /// The external labels and URL that alerts carry.
     pub external: External,
 }
@@ -176,9 +172,10 @@ impl RulesRunner {
         book: Arc<RuleRegistry>,
     ) -> (RulesRunner, Notifier, SavedRulesRunner) {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
-        let RulesSettings { alertmanagers, webhooks, chats, external, .. } = &settings;
-        let sender = Notifier::new(alertmanagers, webhooks, chats, receiver, book.silences.clone());
-        if !chats.is_empty() && external.url.is_empty() {
+        let RulesSettings { receivers, external, .. } = &settings;
+        let log = NotificationLog::new(resources.disk.clone(), &resources.data_dir);
+        let sender = Notifier::new(receivers, log, receiver, book.silences.clone());
+        if !receivers.chats.is_empty() && external.url.is_empty() {
             tracing::warn!("chat notifications will have no links; set collector.rules.external_url");
         }
         let RulesResources { disk, data_dir, fleet, history, ingest, logs, spans, tenants, clock, budget, .. } =

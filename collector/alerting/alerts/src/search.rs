@@ -4,10 +4,14 @@
 //! not arrived is no error: alerts must go on while a machine is down.
 
 use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
-use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, Sequences, SlidingRequest};
+use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, RangeRequest, RuleRequest};
+use executor::{Sequences, SlidingRequest, Windows};
+use logql::RangeResults;
 use model::{Amount, AmountKind, Signal, Value};
+use promql::{Engine, Series, Settings, Steps};
 use record_store::{RecordStore, Snapshot};
-use rules::{Records, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX, SearchRequest, Table, TableCell};
+use rules::{Arrivals, LogMetric, Records, SearchRequest, Table, TableCell};
+use rules::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,21 +36,6 @@ impl StoredRecords<'_> {
         work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, guard: &guard })
     }
 
-    /// See [`rules::Archive::slide`].
-    pub fn slide(
-        &self,
-        first: &SearchRequest,
-        step: Duration,
-        count: u32,
-        each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String> {
-        let (guard, request) = ((self.guard)(), SlidingRequest { first: pipeline_of(first), step, count });
-        let _regexes = guard.reserve(first.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
-        let ended =
-            executor::sliding(&self.snapshot(first.signal), &request, &guard, &mut |rows| each(&table_of(rows)));
-        ended.map_err(|error| error_chain(&error))?.map(incomplete).map_or(Ok(()), Err)
-    }
-
     fn snapshot(&self, signal: Signal) -> Snapshot {
         let store = match signal {
             Signal::Logs => self.logs,
@@ -64,10 +53,14 @@ impl Records for StoredRecords<'_> {
     fn search(&self, request: &SearchRequest) -> Result<Table, String> {
         let (guard, snapshot) = ((self.guard)(), self.snapshot(request.signal));
         let _regexes = guard.reserve(request.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
-        let late_after =
-            request.late_after.clone().map(|after| ArrivalCursor { after, since: Some(request.range.start) });
-        let response = executor::pipeline_with_late(&snapshot, &pipeline_of(request), late_after.as_ref(), &guard);
-        let response = response.map_err(|error| error_chain(&error))?;
+        let request = RuleRequest {
+            pipeline: pipeline_of(request),
+            arrivals: arrivals_of(&request.arrivals),
+            expected_groups: request.expected_groups.clone(),
+            groups_max: if request.group_retention.is_zero() { 0 } else { SEARCH_GROUPS_MAX },
+        };
+        let result = executor::rule_pipeline(&snapshot, &request, &guard).map_err(|error| error_chain(&error))?;
+        let response = result.pipeline;
         if let Some(reason) = response.cut_short {
             return Err(incomplete(reason));
         }
@@ -76,7 +69,59 @@ impl Records for StoredRecords<'_> {
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
             return Err("the search has too many matches for `context`; remove that pipe".to_owned());
         }
-        Ok(table)
+        Ok(Table { groups: result.groups, ..table })
+    }
+
+    fn slide(
+        &self,
+        first: &SearchRequest,
+        step: Duration,
+        count: u32,
+        each: &mut dyn FnMut(&Table) -> bool,
+    ) -> Result<(), String> {
+        let (guard, arrivals, group_retention) = ((self.guard)(), arrivals_of(&first.arrivals), first.group_retention);
+        let request = SlidingRequest { first: pipeline_of(first), step, count, arrivals, group_retention };
+        let _regexes = guard.reserve(first.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
+        let ended =
+            executor::sliding(&self.snapshot(first.signal), &request, &guard, &mut |rows| each(&table_of(rows)));
+        ended.map_err(|error| error_chain(&error))?.map(incomplete).map_or(Ok(()), Err)
+    }
+
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, String> {
+        let (guard, snapshot) = ((self.guard)(), self.snapshot(Signal::Logs));
+        let _regexes = guard.reserve(metric.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
+        let Steps { first_ms, last_ms, step_ms } = steps;
+        let windows = Windows {
+            first_end: Timestamp::from_millis(first_ms),
+            step: Duration::from_millis(step_ms.unsigned_abs()),
+            count: u32::try_from((last_ms - first_ms) / step_ms + 1).unwrap_or(u32::MAX),
+            length: Duration::ZERO,
+        };
+        let count = |range| {
+            let counted = executor::count_range(&snapshot, RangeRequest::of(range, windows), &guard);
+            let counted = counted.map_err(|error| error_chain(&error))?;
+            counted.cut_short.map_or(Ok(counted), |reason| Err(incomplete(reason)))
+        };
+        let counts = metric.query.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
+        let source = RangeResults { ranges: counts.iter().map(|one| &one.series[..]).collect(), first_ms, step_ms };
+        let (watch, settings) = (guard.for_series(), Settings { lookback_ms: 1, ..Settings::default() });
+        let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
+        match engine.range(&metric.promql, steps).map_err(|error| error.to_string())?.value {
+            promql::Value::Matrix(series) => Ok(series),
+            promql::Value::Scalar { .. } | promql::Value::Text { .. } | promql::Value::Vector(_) => {
+                unreachable!("a range query gives a matrix")
+            }
+        }
+    }
+}
+
+fn arrivals_of(arrivals: &Arrivals) -> executor::Arrivals {
+    let cursor = |after: &Sequences, since| ArrivalCursor { after: after.clone(), since: Some(since) };
+    match arrivals {
+        Arrivals::All => executor::Arrivals::All,
+        // The range of the request leaves out the punctual ones.
+        Arrivals::Late { after, before } => executor::Arrivals::After(cursor(after, *before)),
+        Arrivals::Punctual { after, before } => executor::Arrivals::WithoutLate(cursor(after, *before), *before),
     }
 }
 
@@ -99,7 +144,8 @@ fn incomplete(reason: CutShort) -> String {
 fn table_of(rows: &PipelineRows) -> Table {
     match rows {
         PipelineRows::Table { columns, rows } if !rows.is_empty() => {
-            Table { columns: columns.clone(), rows: rows.iter().map(|row| row.iter().map(cell_of).collect()).collect() }
+            let rows = rows.iter().map(|row| row.iter().map(cell_of).collect()).collect();
+            Table { columns: columns.clone(), rows, groups: Vec::new() }
         }
         PipelineRows::Table { .. } | PipelineRows::Records(_) => Table::default(),
     }

@@ -21,7 +21,7 @@ pub struct Alert {
     pub fired_ms: Option<i64>,
     /// The path of the page that shows its chart or its records. It is set in the alerts to send, unless the rule's query is not known.
     pub link: Option<String>,
-    /// The time of the oldest late record that raised it; else `active_ms`.
+    /// The start of the oldest window in which late records raised it; else `active_ms`.
     pub(crate) earliest_ms: i64,
     /// When its series first went missing, while the alert keeps firing.
     pub(crate) missing_ms: Option<i64>,
@@ -112,6 +112,12 @@ impl Alert {
             self.state = AlertState::Firing;
             self.fired_ms = Some(now_ms);
         }
+    }
+
+    /// Fires because of late records from this time on. Their own windows have already lasted for the rule's `for`.
+    pub(crate) fn fire_late(&mut self, earliest_ms: i64, now_ms: i64) {
+        (self.state, self.fired_ms) = (AlertState::Firing, self.fired_ms.or(Some(now_ms)));
+        self.earliest_ms = self.earliest_ms.min(earliest_ms);
     }
 
     /// Notes that its series is missing. False when the alert may be forgotten at once.

@@ -19,7 +19,6 @@ use crate::limits::BACKTEST_UNMATCHED_MAX;
 use crate::limits::{BACKTEST_ALERTS_BYTES_MAX, BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
-use crate::search::{SearchRequest, Table};
 use crate::template::Expander;
 use model::{LabelSet, QueryWatch};
 use promql::{Engine, Point, Series, Steps};
@@ -34,18 +33,6 @@ pub trait Archive: Querier + Sync {
     /// # Errors
     /// That of `work`, or why the series cannot be read.
     fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String>;
-
-    /// Answers a search for `count` windows, each `step` after the one before, until `each` returns false.
-    ///
-    /// # Errors
-    /// Why not all windows were answered.
-    fn slide(
-        &self,
-        first: &SearchRequest,
-        step: Duration,
-        count: u32,
-        each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String>;
 }
 
 /// Rule files, and the time over which they are run.
@@ -164,7 +151,7 @@ impl Backtest<'_> {
     fn step_ms(&self, group: &Group, query: &RuleQuery) -> i64 {
         let span_ms = self.end_ms - self.start_ms;
         let least_ms = match query {
-            RuleQuery::Metrics(_) => span_ms / BACKTEST_STEPS_MAX,
+            RuleQuery::Metrics(_) | RuleQuery::Logs(_) => span_ms / BACKTEST_STEPS_MAX,
             RuleQuery::Records(search) if search.sliding_request(self.end_ms).is_some() => {
                 (span_ms / BACKTEST_STEPS_MAX).max(millis(search.window) / BACKTEST_WINDOW_STEPS_MAX)
             }

@@ -1,4 +1,4 @@
-//! Rule files in the Prometheus format, and Kubernetes manifests of the kind `PrometheusRule`.
+//! Rule files in the format of Prometheus and Loki, and Kubernetes manifests of the kind `PrometheusRule`.
 //!
 //! Reading never fails. A rule with an error becomes an [`InvalidRule`], and so does an error in a group or in the
 //! file, under the name of that group or file. That is how the API lists all of them.
@@ -9,12 +9,12 @@ mod language;
 
 use crate::group::{Group, RuleState};
 use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
+use crate::log_metric::LogMetric;
 use crate::notation::{documents, duration_of};
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Records, Search};
 use crate::template::Template;
 use crate::unit_test::store::Unwatched;
-use language::LOGQL_EXAMPLE;
 use model::{QueryWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
@@ -28,6 +28,8 @@ pub(crate) const UNREADABLE_GROUP: &str = "(file)";
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The window of a search that sets none.
 const WINDOW_DEFAULT: Duration = Duration::from_secs(300);
+/// How long a group without records counts 0, unless the rule says otherwise.
+const GROUP_RETENTION_DEFAULT: Duration = Duration::from_secs(86_400);
 
 /// The content of a rule file.
 #[derive(Debug, Clone)]
@@ -215,18 +217,11 @@ impl RuleFile {
             Err(error) => return invalid(kind, text("expr").max(text("search")), self.note(&subject, error)),
         };
         if matches!(&rule.query, Ok(RuleQuery::Metrics(query)) if query.has_range_without_name()) {
-            let message = format!(
-                "a range selector without a metric name reads all metrics with these labels, not log records. For \
-                 logs, use `search:`: {LOGQL_EXAMPLE}"
-            );
+            let message = "a range selector without a metric name reads all metrics with these labels; to count log \
+                records, use only the functions of LogQL";
             self.note(&subject, node.get("expr").unwrap_or(node).error(message)).is_warning = true;
         }
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
-        if rule.search().is_some_and(Search::looks_for_silence) {
-            let message =
-                "a count of 0 raises no alert; to detect missing data, `record` the search and alert on that metric";
-            self.note(&subject, node.get("search").unwrap_or(node).error(message)).is_warning = true;
-        }
         for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
             let result = if alert.hold.is_zero() {
                 "resolves and fires again"
@@ -286,13 +281,13 @@ fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, LocatedError> {
 fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, LocatedError> {
     shared.watch.worked(0).map_err(|error| node.error(error.to_string()))?;
     #[rustfmt::skip]
-    node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window"])?;
+    node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window", "group_retention"])?;
     if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {
         return Err(node.error("a rule needs either `alert` or `record`"));
     }
     let query = match (node.get("expr"), node.get("search")) {
-        (Some(expr), None) => RuleQuery::Metrics(expr_of(node, expr, shared.watch)?),
-        (None, Some(search)) => RuleQuery::Records(search_of(node, search, shared.interval)?),
+        (Some(expr), None) => expr_of(node, expr, shared.watch)?,
+        (None, Some(search)) => RuleQuery::Records(search_of(node, search, &kind, shared.interval)?),
         (None, None) => return Err(node.error("a rule needs a query in `expr`, or a `search`")),
         (Some(_), Some(search)) => return Err(search.error("a rule can have `expr` or `search`, but not both")),
     };
@@ -322,11 +317,16 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
     Ok(Rule { query: Ok(query), labels, kind })
 }
 
-fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<Query, LocatedError> {
-    if let Some(key) = rule.get("window").or(rule.get("signal")) {
-        return Err(key.error("`window` and `signal` are only valid with `search`"));
+fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<RuleQuery, LocatedError> {
+    if let Some(key) = ["window", "signal", "group_retention"].into_iter().find_map(|key| rule.get(key)) {
+        return Err(key.error("`window`, `signal` and `group_retention` are only valid with `search`"));
     }
     let text = expr.text()?;
+    match LogMetric::parse(text, watch) {
+        Ok(Some(metric)) => return Ok(RuleQuery::Logs(metric)),
+        Err(error) if language::has_log_stages(text) => return Err(expr.error(format!("expr: LogQL: {error}"))),
+        Ok(None) | Err(_) => {}
+    }
     let query = Query::parse_under(text, watch);
     let query = query.map_err(|error| expr.error(format!("expr: {error}{}", language::hint_for_expr(text))))?;
     if !query.has_one_value_per_series() {
@@ -334,10 +334,10 @@ fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<Query, Lo
             expr.error("expr: the query must return a scalar or an instant vector, not a range vector or a string")
         );
     }
-    Ok(query)
+    Ok(RuleQuery::Metrics(query))
 }
 
-fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, LocatedError> {
+fn search_of(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> Result<Search, LocatedError> {
     let at = |key| rule.get(key).unwrap_or(rule);
     let signal = match rule.text_of("signal")? {
         "" | "logs" => Signal::Logs,
@@ -349,13 +349,20 @@ fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Loc
         return Err(at("window").error("window: expected more than 0 and at most 31d"));
     }
     if language::is_logql(text.text()?) {
-        return Err(text.error(format!("search: LogQL is not supported here; {LOGQL_EXAMPLE}")));
+        return Err(text.error("search: this looks like LogQL or PromQL, which belong in `expr`"));
     }
     // A shorter window would leave gaps between the evaluations.
     let search = Search::parse(text.text()?, signal, window.max(interval));
     let mut search = search.map_err(|error| text.error(format!("search: {error}")))?;
     let LocatedError { line, column, .. } = text.error("");
     search.place = (line, column);
+    let retention = rule.get("group_retention").map(|_| duration_of(rule, "group_retention")).transpose()?;
+    if retention.is_some_and(|retention| retention > WINDOW_MAX) {
+        return Err(at("group_retention").error("group_retention: expected at most 31d"));
+    }
+    if search.needs_silent_groups(kind) {
+        search.group_retention = retention.unwrap_or(GROUP_RETENTION_DEFAULT);
+    }
     Ok(search)
 }
 

@@ -1,14 +1,15 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, RESEND_INTERVAL_MS, millis};
-use crate::limits::{ENDED_ALERTS_MAX, LINK_SEARCH_MAX, REST_FACTOR, SLOW_SEARCH};
+use crate::limits::{ENDED_ALERTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
+use crate::log_metric::LogMetric;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
-use crate::search::{Arrivals, Records, Search, SearchRequest, Sequences};
+use crate::search::{KnownGroups, LateAlerts, Records, Schedule, Search, Sequences};
 use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
-use promql::{Point, PromqlError, Query, QueryOutput, Value};
+use promql::{Point, PromqlError, Query, QueryOutput, Steps, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -85,8 +86,8 @@ pub(crate) struct RuleState {
     template_error: Option<String>,
     /// Its search was slow, and is not evaluated again before this time of [`Querier::monotonic`].
     rests_until: Duration,
-    /// How long its last search took.
-    search_took: Duration,
+    /// Why its last search did not evaluate all late records.
+    late_error: Option<String>,
 }
 
 /// The part of a rule's state that passes to its successor when files are reloaded.
@@ -95,8 +96,10 @@ pub(crate) struct History {
     pub(crate) alerts: BTreeMap<LabelSet, Alert>,
     /// Series that the last evaluation wrote: those that are not written again end.
     pub(crate) written: BTreeSet<LabelSet>,
-    /// Empty unless the rule is a search.
-    pub(crate) arrivals: Arrivals,
+    /// Of a search that looks at late records: the newest sequences at its last evaluation.
+    pub(crate) evaluated: Option<Sequences>,
+    late: LateAlerts,
+    groups: KnownGroups,
     /// The alerts are from the previous run, and the rule has not been evaluated since.
     is_restored: bool,
     /// Until then, an alert whose series is missing stays as it is.
@@ -174,7 +177,9 @@ impl Group {
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
         let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), querier.is_receiver_behind());
         for state in &mut rules {
-            let late_after = state.note_arrivals(self, now_ms, querier);
+            if self.is_removed || !state.rule.looks_at_late_records() {
+                state.history.evaluated = None;
+            }
             if state.error.is_none() && state.is_resting(querier) {
                 continue;
             }
@@ -183,9 +188,8 @@ impl Group {
                 Ok(RuleQuery::Metrics(query)) => {
                     querier.ask(query, query_ms).map_err(|error| error.to_string()).and_then(points_of)
                 }
-                Ok(RuleQuery::Records(search)) => {
-                    state.search(&search.clone(), self.interval, late_after.clone(), query_ms, querier)
-                }
+                Ok(RuleQuery::Logs(metric)) => log_points(metric, query_ms, querier),
+                Ok(RuleQuery::Records(search)) => state.search(&search.clone(), self.interval, query_ms, querier),
                 Err(invalid) => Err(invalid.reason.clone()),
             };
             let mut expander = Expander::new(querier, &self.external, query_ms);
@@ -201,9 +205,9 @@ impl Group {
             });
             // A later rule may ask for them at once.
             let error = samples.map(|samples| state.write(samples, query_ms, sink)).err();
+            let error = error.or(state.late_error.take());
             state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
             state.history.forget_oldest_ends();
-            state.date_new_alerts(late_after, now_ms, query_ms, querier);
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
@@ -255,7 +259,7 @@ impl Group {
         let mut hasher = DefaultHasher::new();
         self.alerts()
             .for_each(|alert| (&alert.labels, alert.state, alert.active_ms, alert.missing_ms).hash(&mut hasher));
-        self.rules.iter().for_each(|state| state.history.arrivals.0.back().hash(&mut hasher));
+        self.rules.iter().for_each(|state| state.history.evaluated.hash(&mut hasher));
         hasher.finish()
     }
 
@@ -300,6 +304,15 @@ pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, String> {
     })
 }
 
+fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, String> {
+    let Some(records) = querier.records() else { return Ok(Vec::new()) };
+    let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
+    let point = |one: promql::Series| {
+        Some(Point { value: *one.samples.values.first()?, labels: one.labels, time_ms, histogram: None })
+    };
+    Ok(series.into_iter().filter_map(point).collect())
+}
+
 /// What an evaluation writes: labels, and a number or a histogram in its place.
 type Samples = Vec<(LabelSet, (f64, Option<Arc<NativeHistogram>>))>;
 
@@ -319,13 +332,13 @@ pub(crate) fn number_of(point: &Point) -> f64 {
 
 impl History {
     /// The alerts of the previous run.
-    pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>, arrivals: Arrivals) -> History {
+    pub(crate) fn restored(alerts: BTreeMap<LabelSet, Alert>, evaluated: Option<Sequences>) -> History {
         let written = samples_of(&alerts).into_iter().map(|(labels, _)| labels).collect();
-        History { alerts, written, arrivals, is_restored: true, grace_until_ms: None }
+        History { alerts, written, evaluated, is_restored: true, ..History::default() }
     }
 
     pub(crate) fn has_state(&self) -> bool {
-        !self.alerts.is_empty() || !self.arrivals.0.is_empty()
+        !self.alerts.is_empty() || self.evaluated.is_some()
     }
 
     /// Bounds the resolved alerts of a rule whose labels keep changing. The end of each has been sent at least once.
@@ -388,27 +401,19 @@ impl History {
 impl RuleState {
     pub(crate) fn new(rule: Rule) -> RuleState {
         let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
-        let (rests_until, search_took) = (Duration::ZERO, Duration::ZERO);
-        RuleState { rule, history: History::default(), error, template_error: None, rests_until, search_took }
+        let (history, template_error, rests_until, late_error) = Default::default();
+        RuleState { rule, history, error, template_error, rests_until, late_error }
     }
 
     /// Takes over the history of its predecessor. Arrivals of log records say nothing about those of spans.
     pub(crate) fn inherit(&mut self, old: RuleState) {
         self.history = old.history;
         if self.rule.search().zip(old.rule.search()).is_some_and(|(new, old)| new.signal != old.signal) {
-            self.history.arrivals = Arrivals::default();
+            self.history.evaluated = None;
         }
-    }
-
-    /// Returns the sequences after which late records count. Arrivals are noted even when the search fails, and forgotten
-    /// while the rule is invalid, so that its next evaluation does not take all that came meanwhile for one window.
-    fn note_arrivals(&mut self, group: &Group, now_ms: i64, querier: &dyn Querier) -> Option<Sequences> {
-        let Some(search) = self.rule.search().filter(|_| !group.is_removed) else {
-            self.history.arrivals = Arrivals::default();
-            return None;
-        };
-        let newest = querier.records()?.newest_sequences(search.signal)?;
-        self.history.arrivals.note(now_ms, newest, search.window, group.interval)
+        if self.rule.search().zip(old.rule.search()).is_none_or(|(new, old)| !new.is_same(old)) {
+            (self.history.late, self.history.groups) = Default::default();
+        }
     }
 
     fn is_resting(&self, querier: &dyn Querier) -> bool {
@@ -419,7 +424,6 @@ impl RuleState {
         &mut self,
         search: &Search,
         interval: Duration,
-        late_after: Option<Sequences>,
         time_ms: i64,
         querier: &dyn Querier,
     ) -> Result<Vec<Point>, String> {
@@ -427,10 +431,17 @@ impl RuleState {
         if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(querier)) {
             return Err(error.clone());
         }
-        let table = records.search(&SearchRequest { late_after, ..search.request(time_ms)? });
+        let (request, newest) = (search.request(time_ms)?, records.newest_sequences(search.signal));
+        let table = self.history.groups.search(request.clone(), records);
+        if let (Ok(_), RuleKind::Alert(rule), true) = (&table, &self.rule.kind, self.rule.looks_at_late_records())
+            && let Some(after) = newest.and_then(|newest| self.history.evaluated.replace(newest))
+        {
+            let evaluated =
+                self.history.late.update((search, &request), after, Schedule { interval, hold: rule.hold }, querier);
+            self.late_error = evaluated.err().map(|reason| format!("late records were not evaluated: {reason}"));
+        }
         let ended = querier.monotonic();
         let took = ended.saturating_sub(begun);
-        self.search_took = took;
         self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
         if table.is_ok() {
             // The next window must begin before this one ends.
@@ -438,19 +449,8 @@ impl RuleState {
         }
         let mut points = search.points(&table?, time_ms)?;
         points.retain(|point| matches!(self.rule.kind, RuleKind::Record(_)) || search.raises_alert(point.value));
+        self.history.late.add_to(&mut points, time_ms);
         Ok(points)
-    }
-
-    /// Finds how far back the links of new alerts must reach to show records that arrived late.
-    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, query_ms: i64, querier: &dyn Querier) {
-        let (Some(search), Some(records)) = (self.rule.search(), querier.records()) else { return };
-        if self.search_took > LINK_SEARCH_MAX {
-            return;
-        }
-        let mut new = self.history.alerts.values_mut().filter(|alert| alert.active_ms == now_ms).peekable();
-        let Some(Ok(request)) = new.peek().map(|_| search.request(query_ms)) else { return };
-        let oldest_ms = Search::oldest_ms(SearchRequest { late_after, ..request }, records);
-        new.for_each(|alert| alert.earliest_ms = oldest_ms.unwrap_or(now_ms));
     }
 
     /// Prepares restored alerts for their first evaluation.
@@ -479,8 +479,9 @@ impl RuleState {
                 // Labels identify alerts, so they are expanded before annotations can use up the allowance.
                 let labels_of = |point| with(point, &self.rule.labels, ("alertname", &rule.name), expander);
                 let all_labels: Vec<LabelSet> = points.iter().map(labels_of).collect();
-                let mut seen = BTreeMap::new();
+                let (mut seen, mut late) = (BTreeMap::new(), Vec::new());
                 for (point, labels) in points.iter().zip(all_labels) {
+                    late.extend(self.history.late.earliest_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)));
                     let value = number_of(point);
                     let text = |(name, template): &(String, Template)| {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
@@ -490,6 +491,9 @@ impl RuleState {
                     }
                 }
                 self.history.update(rule, seen, now_ms);
+                for (labels, earliest_ms) in late {
+                    self.history.alerts.entry(labels).and_modify(|alert| alert.fire_late(earliest_ms, now_ms));
+                }
                 Ok(samples_of(&self.history.alerts))
             }
         }

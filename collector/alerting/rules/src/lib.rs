@@ -1,5 +1,5 @@
 //! Recording and alerting rules, as in Prometheus: queries that are evaluated periodically, and the alerts they raise.
-//! A query is PromQL, or a [`Search`] over log records or spans.
+//! A query is PromQL, a [`LogMetric`] in LogQL, or a [`Search`] over log records or spans.
 //!
 //! Always true:
 //! - rules of a group see what those before them have recorded at the same moment;
@@ -11,6 +11,7 @@
 //! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past.
 
 mod file;
+mod log_metric;
 mod notation;
 mod rule;
 mod search;
@@ -32,10 +33,11 @@ pub use alert::{Alert, AlertState, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
 pub use group::{Evaluated, Group, GroupView, Querier, RuleView};
-pub use limits::{SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
+pub use limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
+pub use log_metric::LogMetric;
 pub use missing::MissingCollectors;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
-pub use search::{Curves, Records, Search, SearchRequest, Sequences, Table, TableCell};
+pub use search::{Arrivals, Curves, GroupTexts, Records, Search, SearchRequest, Sequences, Table, TableCell};
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

@@ -45,14 +45,20 @@ pub const SEARCH_LABEL_BYTES_MAX: usize = 1_024;
 pub(crate) const LINK_VALUE_BYTES_MAX: usize = 200;
 /// Longest window of a search rule.
 pub(crate) const WINDOW_MAX: Duration = Duration::from_secs(31 * 86_400);
-/// Arrivals are remembered in about this many pieces per window. A late record may stop counting one piece early.
-pub(crate) const ARRIVAL_PIECES: i64 = 64;
+/// Groups that a search rule remembers, so that they count 0 when they fall silent. Further ones have no row then.
+pub const SEARCH_GROUPS_MAX: usize = SEARCH_ROWS_MAX / 2;
+/// Separate periods with late records that one evaluation scans. Older ones are scanned as one period.
+pub(crate) const LATE_PERIODS_MAX: usize = 16;
+/// Past windows in one evaluation of a search that needs a query for each. Older ones are not evaluated.
+pub(crate) const LATE_QUERIES_MAX: u32 = 30;
+/// Runs of past windows that raise an alert, in one period. With more, the late records are not evaluated.
+pub(crate) const LATE_STREAKS_MAX: usize = 10 * SEARCH_ROWS_MAX;
+/// No further period with late records is scanned after this time. The rule then reports an error.
+pub(crate) const LATE_TIME_MAX: Duration = Duration::from_secs(10);
 /// A search that took more than this time is not evaluated again for [`REST_FACTOR`] times as long as it took, or until
 /// records would leave its window unseen.
 pub(crate) const SLOW_SEARCH: Duration = Duration::from_secs(1);
 pub(crate) const REST_FACTOR: u32 = 6;
-/// A search that took longer is not repeated to find the oldest record of a new alert. Its link may miss late records.
-pub(crate) const LINK_SEARCH_MAX: Duration = Duration::from_secs(5);
 
 /// Evaluations of one rule in a backtest: 30 days at one a minute fit. For more, the step is raised.
 pub(crate) const BACKTEST_STEPS_MAX: i64 = 50_000;

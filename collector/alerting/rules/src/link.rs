@@ -2,7 +2,6 @@
 
 use crate::alert::{Alert, AlertState, millis};
 use crate::rule::RuleQuery;
-use crate::search::Search;
 use crate::template::url_query;
 use basics::Timestamp;
 use model::Signal;
@@ -19,32 +18,34 @@ pub(crate) struct Links<'a> {
     page: &'static str,
     /// The parts of the page's query.
     query: Vec<String>,
-    search: Option<&'a Search>,
+    of: &'a RuleQuery,
     lead_ms: i64,
 }
 
 impl Links<'_> {
-    pub(crate) fn of(query: &RuleQuery) -> Links<'_> {
-        match query {
-            RuleQuery::Metrics(query) => Links {
-                page: "metrics",
-                query: vec![query.text().trim().to_owned()],
-                search: None,
-                lead_ms: CHART_LEAD_MS,
-            },
+    pub(crate) fn of(of: &RuleQuery) -> Links<'_> {
+        match of {
+            RuleQuery::Metrics(query) => {
+                Links { page: "metrics", query: vec![query.text().trim().to_owned()], of, lead_ms: CHART_LEAD_MS }
+            }
+            RuleQuery::Logs(metric) => Links { page: "logs", query: Vec::new(), of, lead_ms: millis(metric.window()) },
             RuleQuery::Records(search) => {
                 let page = match search.signal {
                     Signal::Logs => "logs",
                     Signal::Spans => "traces",
                 };
-                Links { page, query: search.conditions(), search: Some(search), lead_ms: millis(search.window) }
+                Links { page, query: search.conditions(), of, lead_ms: millis(search.window) }
             }
         }
     }
 
     /// The path and query of the chart or the records behind an alert. A query that no address can hold is left out.
     pub(crate) fn path(&self, alert: &Alert, now_ms: i64) -> String {
-        let of_group = self.search.iter().flat_map(|search| search.conditions_of_group(&alert.labels));
+        let of_group = match self.of {
+            RuleQuery::Metrics(_) => Vec::new(),
+            RuleQuery::Logs(metric) => metric.conditions(&alert.labels),
+            RuleQuery::Records(search) => search.conditions_of_group(&alert.labels).collect(),
+        };
         let query = url_query(&self.query.iter().cloned().chain(of_group).collect::<Vec<_>>().join(" "));
         let query = query.ok().filter(|query| query.len() <= QUERY_BYTES_MAX).unwrap_or_default();
         let first_ms = alert.earliest_ms.min(alert.active_ms.saturating_sub(self.lead_ms));

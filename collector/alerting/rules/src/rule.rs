@@ -2,6 +2,7 @@
 
 use crate::alert::Alert;
 use crate::link::Links;
+use crate::log_metric::LogMetric;
 use crate::search::Search;
 use crate::template::Template;
 use promql::Query;
@@ -21,8 +22,10 @@ pub struct Rule {
 /// What a rule asks.
 #[derive(Debug, Clone)]
 pub enum RuleQuery {
-    /// Its `expr`.
+    /// Its `expr` in PromQL.
     Metrics(Query),
+    /// Its `expr` in LogQL.
+    Logs(LogMetric),
     /// Its `search`.
     Records(Search),
 }
@@ -63,6 +66,7 @@ impl Rule {
     pub fn query_text(&self) -> &str {
         match &self.query {
             Ok(RuleQuery::Metrics(query)) => query.text(),
+            Ok(RuleQuery::Logs(metric)) => metric.text(),
             Ok(RuleQuery::Records(search)) => search.text(),
             Err(invalid) => &invalid.query,
         }
@@ -81,6 +85,11 @@ impl Rule {
     /// Whether a series of the result with this value is an alert.
     pub(crate) fn raises_alert(&self, value: f64) -> bool {
         self.search().is_none_or(|search| search.raises_alert(value))
+    }
+
+    /// Whether late records can raise its alert. They cannot make a count lower, and recorded samples are final.
+    pub(crate) fn looks_at_late_records(&self) -> bool {
+        matches!(self.kind, RuleKind::Alert(_)) && self.search().is_some_and(|search| !search.looks_for_silence())
     }
 
     /// The name of the metric or of the alert.

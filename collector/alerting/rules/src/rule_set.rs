@@ -98,8 +98,8 @@ impl RuleSet {
     /// first evaluation.
     pub fn count_arrivals_after(&mut self, collector: model::CollectorId, sequence: u64) {
         for state in self.groups.iter_mut().flat_map(|group| &mut group.rules) {
-            if state.rule.search().is_some() && state.history.arrivals.0.is_empty() {
-                state.history.arrivals.0.push_back((0, [(collector, sequence)].into()));
+            if state.rule.looks_at_late_records() {
+                state.history.evaluated.get_or_insert_with(|| [(collector, sequence)].into());
             }
         }
     }

@@ -4,27 +4,35 @@
 //! is behind [`Records`].
 //!
 //! Always true:
-//! - a record counts for one window from its own time, and for one window from its arrival ([`Arrivals`]);
+//! - a record counts in the windows of its own time, however [`late`] it arrives;
+//! - a group that has fallen silent counts 0 for a while ([`silence`]);
 //! - an incomplete result is an error, so it resolves no alert;
 //! - label names are those that Prometheus and Alertmanager have always accepted: `order.type` is `order_type`.
 //!
 //! Start at [`Search::parse`] and [`Search::points`].
 
-mod arrivals;
 mod curves;
+mod late;
+mod silence;
 
 use crate::limits::{LINK_VALUE_BYTES_MAX, SEARCH_ROWS_MAX};
+use crate::log_metric::LogMetric;
 use basics::Timestamp;
-use model::{Comparison, Field, Filter, GroupColumn, LabelSet, Pipe, Present, Signal, StatColumn, StatFunction};
-use model::{Literal, SortKey, StatGroup, TimeRange, TimeStep, Zone};
-use promql::Point;
+use model::{CollectorId, Field, Filter, GroupColumn, LabelSet, Pipe, Present, Signal, StatColumn, StatFunction};
+use model::{Literal, SortKey, StatGroup, TimeRange, Zone};
+use promql::{Point, Series, Steps};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use arrivals::Arrivals;
-pub use arrivals::Sequences;
 pub use curves::Curves;
+pub(crate) use late::{LateAlerts, Schedule};
+pub(crate) use silence::KnownGroups;
+
+/// One sequence for each of some collectors. The sequences of a collector grow in the order of arrival.
+pub type Sequences = BTreeMap<CollectorId, u64>;
+/// The values of a group's fields as texts. A missing value is empty.
+pub type GroupTexts = Vec<Box<str>>;
 
 /// Answers searches: the seam to the query engine.
 pub trait Records {
@@ -36,6 +44,25 @@ pub trait Records {
     /// # Errors
     /// Why there is none, or only a part of it.
     fn search(&self, request: &SearchRequest) -> Result<Table, String>;
+
+    /// Answers a search for `count` windows, each `step` after the one before, until `each` returns false. Its first
+    /// pipe other than `where` and `parse` must be a `stats` by fields.
+    ///
+    /// # Errors
+    /// Why not all windows were answered.
+    fn slide(
+        &self,
+        first: &SearchRequest,
+        step: Duration,
+        count: u32,
+        each: &mut dyn FnMut(&Table) -> bool,
+    ) -> Result<(), String>;
+
+    /// The series of a metric query in LogQL, each with its samples at these steps.
+    ///
+    /// # Errors
+    /// Why not all lines were counted.
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, String>;
 }
 
 /// One evaluation of a search.
@@ -49,11 +76,28 @@ pub struct SearchRequest {
     pub pipes: Vec<Pipe>,
     /// The window.
     pub range: TimeRange,
-    /// Records before the window count too if their sequence is higher than that of their collector here. Those of
-    /// other collectors count if they arrived within the window.
-    pub late_after: Option<Sequences>,
+    /// Which of the window's records count.
+    pub arrivals: Arrivals,
+    /// Above 0, the result lists its [`Table::groups`]. In [`Records::slide`], a group gets a row for this long after its
+    /// last record.
+    pub group_retention: Duration,
+    /// In [`Records::search`], these groups get a row even without records.
+    pub expected_groups: Vec<GroupTexts>,
     /// The memory that its regular expressions need.
     pub regex_bytes: usize,
+}
+
+/// Selects records by when they arrived. A record is *late* if its time is before `before`, and its sequence is higher than
+/// that of its collector in `after`. A record of another collector is late if it arrived at `before` or later.
+#[derive(Debug, Clone)]
+#[expect(missing_docs, reason = "the type's comment explains the fields")]
+pub enum Arrivals {
+    /// Every record.
+    All,
+    /// Only late records.
+    Late { after: Sequences, before: Timestamp },
+    /// All but the late records.
+    Punctual { after: Sequences, before: Timestamp },
 }
 
 /// The result of a search.
@@ -63,6 +107,8 @@ pub struct Table {
     pub columns: Vec<Box<str>>,
     /// Each has a cell for each column.
     pub rows: Vec<Vec<TableCell>>,
+    /// Groups that have records, whether or not a `where` kept their rows.
+    pub groups: Vec<GroupTexts>,
 }
 
 /// One value of a row.
@@ -82,6 +128,10 @@ pub struct Search {
     pub signal: Signal,
     /// How far back each evaluation looks; at least the interval of its group.
     pub window: Duration,
+    /// How long a group without records counts 0. It is 0 if that makes no difference.
+    pub(crate) group_retention: Duration,
+    /// What its last `where` pipes make of a count of 0.
+    at_zero: silence::AtZero,
     /// The columns of its result, except those that a `parse` adds to a table.
     columns: Arc<[(String, Role)]>,
     /// Its line and column in its file.
@@ -107,8 +157,11 @@ impl Search {
     /// # Errors
     /// What is wrong with it.
     pub fn parse(text: &str, signal: Signal, window: Duration) -> Result<Search, String> {
-        let mut search = Search { text: text.trim().into(), signal, window, columns: Arc::default(), place: (0, 0) };
-        let columns = columns_of(&search.request(0)?.pipes);
+        let (group_retention, at_zero, columns, place) = Default::default();
+        let mut search = Search { text: text.trim().into(), signal, window, group_retention, at_zero, columns, place };
+        let pipes = search.request(0)?.pipes;
+        let columns = columns_of(&pipes);
+        search.at_zero = silence::AtZero::of(&pipes);
         if columns.iter().any(|(_, role)| *role == Role::TimeBucket) {
             return Err(
                 "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned()
@@ -131,68 +184,37 @@ impl Search {
         &self.text
     }
 
+    pub(crate) fn is_same(&self, other: &Search) -> bool {
+        (&self.text, self.signal, self.window) == (&other.text, other.signal, other.window)
+    }
+
     /// The evaluation at a time. Relative times in the text are counted from there.
     pub(crate) fn request(&self, time_ms: i64) -> Result<SearchRequest, String> {
         let (end, signal) = (Timestamp::from_millis(time_ms), self.signal);
         let present = Present { now: end, zone: Zone::Utc, signal };
         let (filter, mut pipes) =
             search_lang::parse_pipeline(&self.text, present).map_err(|error| error.to_string())?;
-        if !pipes.iter().any(|pipe| matches!(pipe, Pipe::Stats { .. } | Pipe::Top { .. } | Pipe::Patterns { .. })) {
-            pipes.push(count_by(None));
+        match pipes.iter().enumerate().find(|(_, pipe)| is_aggregate(pipe)) {
+            None => pipes.push(count_by(None)),
+            // Only a `stats` can slide, and merges a number with its text.
+            Some((place, Pipe::Top { count, field })) => {
+                let same = top_as_stats(field, *count);
+                pipes.splice(place..=place, same);
+            }
+            Some(_) => {}
         }
         let range = TimeRange { start: end.saturating_sub(self.window), end };
         let regex_bytes = search_lang::regex_bytes(&self.text, present);
-        Ok(SearchRequest { signal, filter, pipes, range, late_after: None, regex_bytes })
+        let (arrivals, group_retention, expected_groups) = (Arrivals::All, self.group_retention, Vec::new());
+        Ok(SearchRequest { signal, filter, pipes, range, arrivals, group_retention, expected_groups, regex_bytes })
     }
 
-    /// Like [`Search::request`], if one scan can answer it for many windows: it has no relative time, and its first
-    /// pipe other than `where` and `parse` is, or can be written as, a `stats` without buckets of time. After `fields`,
-    /// rows may have lost their time.
+    /// Like [`Search::request`], if one scan can answer it for many windows, which excludes a relative time.
     pub(crate) fn sliding_request(&self, time_ms: i64) -> Option<SearchRequest> {
         const YEAR_MS: i64 = 365 * 86_400_000;
-        let (mut request, earlier) = (self.request(time_ms).ok()?, self.request(time_ms - YEAR_MS).ok()?);
-        if (&request.filter, &request.pipes) != (&earlier.filter, &earlier.pipes) {
-            return None;
-        }
-        let is_of_one_row = |pipe: &Pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. });
-        let place = request.pipes.iter().position(|pipe| !is_of_one_row(pipe))?;
-        match request.pipes[place].clone() {
-            Pipe::Stats { groups, .. } => {
-                groups.iter().all(|group| matches!(group.by, StatGroup::Field(_))).then_some(request)
-            }
-            Pipe::Top { count, field } => {
-                let key = |field, is_descending| SortKey { field, is_descending };
-                let order = vec![key(Field::Attribute("count".into()), true), key(field.clone(), false)];
-                let same = [
-                    Pipe::Where(Filter::Exists(field.clone())),
-                    count_by(Some(StatGroup::Field(field))),
-                    Pipe::Sort(order),
-                    Pipe::Limit(count.into()),
-                ];
-                request.pipes.splice(place..=place, same);
-                Some(request)
-            }
-            Pipe::Where(_)
-            | Pipe::Parse { .. }
-            | Pipe::Fields(_)
-            | Pipe::Patterns { .. }
-            | Pipe::Sort(_)
-            | Pipe::Limit(_)
-            | Pipe::Context { .. } => None,
-        }
-    }
-
-    /// Whether it asks for a count below some number, which suggests that it is meant to notice silence.
-    pub(crate) fn looks_for_silence(&self) -> bool {
-        let count = self.figure().filter(|(_, role)| *role == Role::Count).map(|(name, _)| name);
-        let is_low = |pipe: &Pipe| match pipe {
-            Pipe::Where(Filter::Compare { field, comparison: Comparison::Less | Comparison::LessOrEqual, .. }) => {
-                count == Some(&field.column_name())
-            }
-            Pipe::Where(Filter::Equals { field, value }) => &**value == "0" && count == Some(&field.column_name()),
-            _ => false,
-        };
-        self.request(0).is_ok_and(|request| request.pipes.iter().any(is_low))
+        let (request, earlier) = (self.request(time_ms).ok()?, self.request(time_ms - YEAR_MS).ok()?);
+        ((&request.filter, &request.pipes) == (&earlier.filter, &earlier.pipes) && request.can_slide())
+            .then_some(request)
     }
 
     fn figure(&self) -> Option<&(String, Role)> {
@@ -220,29 +242,20 @@ impl Search {
         for row in &table.rows {
             let Some(value) = figure.map_or(Some(1.0), |place| row.get(place)?.number) else { continue };
             let labels = names.iter().zip(row).filter_map(|(name, cell)| Some((name.clone()?, (*cell.text).into())));
-            // Different values may have one text, such as 404 and "404".
+            // Long values may become equal when they are cut.
             let merge = |known: &mut f64| *known = if self.is_count() { *known + value } else { known.max(value) };
             values.entry(LabelSet::new(labels.collect())).and_modify(merge).or_insert(value);
         }
         Ok(values.into_iter().map(|(labels, value)| Point { labels, time_ms, value, histogram: None }).collect())
     }
 
-    /// Whether a row with this value raises an alert.
+    /// Whether a row with this value raises an alert. A count of 0 does if a `where` asks for it.
     pub(crate) fn raises_alert(&self, value: f64) -> bool {
-        value != 0.0 || !self.is_count()
+        value != 0.0 || !self.is_count() || self.looks_for_silence()
     }
 
     fn is_count(&self) -> bool {
         self.figure().is_some_and(|(_, role)| *role == Role::Count)
-    }
-
-    /// The minute of the oldest record that an evaluation counts, in milliseconds.
-    pub(crate) fn oldest_ms(request: SearchRequest, records: &dyn Records) -> Option<i64> {
-        let minutes = count_by(Some(StatGroup::TimeBucket(TimeStep::utc(Duration::from_secs(60)))));
-        let tests = request.pipes.iter().take_while(|pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. }));
-        let pipes = tests.cloned().chain([minutes, Pipe::Limit(1)]).collect();
-        let table = records.search(&SearchRequest { pipes, ..request }).ok()?;
-        Some(Timestamp::parse_rfc3339(&table.rows.first()?.first()?.text)?.0.div_euclid(1_000_000))
     }
 
     /// The tests that it puts to stored records, without those of their time: a link has a range of its own.
@@ -266,6 +279,36 @@ impl Search {
             search_lang::render(&Filter::Equals { field: field.clone(), value: (**value).into() }, self.signal)
         })
     }
+}
+
+impl SearchRequest {
+    /// Whether [`Records::slide`] takes it. After `fields`, rows may have lost their time.
+    fn can_slide(&self) -> bool {
+        matches!(self.pipes.iter().find(|pipe| !is_of_one_row(pipe)), Some(Pipe::Stats { groups, .. })
+            if groups.iter().all(|group| matches!(group.by, StatGroup::Field(_))))
+    }
+}
+
+fn is_of_one_row(pipe: &Pipe) -> bool {
+    matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. })
+}
+
+fn is_aggregate(pipe: &Pipe) -> bool {
+    matches!(pipe, Pipe::Stats { .. } | Pipe::Top { .. } | Pipe::Patterns { .. })
+}
+
+fn top_as_stats(field: &Field, count: u32) -> [Pipe; 5] {
+    let (key, counted) = (|field, is_descending| SortKey { field, is_descending }, Field::Attribute("count".into()));
+    let is_counted =
+        Filter::Compare { field: counted.clone(), comparison: model::Comparison::Greater, literal: Literal::Int(0) };
+    [
+        Pipe::Where(Filter::Exists(field.clone())),
+        count_by(Some(StatGroup::Field(field.clone()))),
+        // `top` has no row for a silent group.
+        Pipe::Where(is_counted),
+        Pipe::Sort(vec![key(counted, true), key(field.clone(), false)]),
+        Pipe::Limit(count.into()),
+    ]
 }
 
 fn has_time(filter: &Filter) -> bool {

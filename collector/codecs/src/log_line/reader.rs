@@ -266,7 +266,10 @@ impl Reader {
         if plain::has_colours(line) {
             self.with_buffer(|reader, buffer| {
                 plain::push_without_colours(line, buffer);
-                reader.header(buffer);
+                match LineSyntax::of(buffer.as_bytes()) {
+                    LineSyntax::Logfmt => reader.pairs(buffer, PLAIN),
+                    LineSyntax::Json | LineSyntax::Plain => reader.header(buffer),
+                }
             });
         } else {
             self.header(line);

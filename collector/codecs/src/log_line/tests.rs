@@ -197,6 +197,7 @@ fn a_plain_line_has_a_level_only_in_its_header() {
         "[2027-01-15T07:59:00Z ERROR shop::cart] failed",
         "[Nest] 1  - 01/15/2027, 7:59:00 AM   ERROR [ExceptionsHandler] failed",
         "7:59AM ERR failed a=1",
+        "\x1b[31mlvl\x1b[0m=error \x1b[36muser\x1b[0m=anna",
         "\x1b[2m2027-01-15T07:59:00.1Z\x1b[0m \x1b[1;31mERROR\x1b[0m shop: failed",
         "\x1b[31m[Nest] 1  - \x1b[39m01/15/2027, 7:59:00 AM \x1b[31m  ERROR\x1b[39m failed",
     ] {

@@ -53,6 +53,8 @@ pub enum DropReason {
     SeriesLimit,
     /// It could not be admitted, and its protocol has no way to refuse it.
     Overload,
+    /// It is an exact copy of a span that is stored already.
+    Duplicate,
 }
 
 impl DropReason {
@@ -63,6 +65,7 @@ impl DropReason {
             DropReason::Rule => "rule",
             DropReason::SeriesLimit => "series_limit",
             DropReason::Overload => "overload",
+            DropReason::Duplicate => "duplicate",
         }
     }
 }

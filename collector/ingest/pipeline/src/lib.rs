@@ -9,7 +9,8 @@
 //! - records reach the store in the order of their entries, before and after a restart;
 //! - the memory of a request is reserved before it is admitted, so only new series are dropped for memory after
 //!   that;
-//! - a request that is sent again within ten minutes gets the same response and is stored once;
+//! - a request that is sent again within ten minutes gets the same response and is stored once, and so is a span that
+//!   comes again in another request;
 //! - a tenant's quota is checked once, at admission; a replay never checks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
 //!
@@ -40,6 +41,7 @@ mod quota;
 mod refused_requests;
 mod retries;
 mod series_limit;
+mod span_copies;
 mod store_queue;
 mod telemetry_log;
 mod tenant_directory;

@@ -153,3 +153,8 @@ impl IngestSettings {
         self.request_bytes_max.min(budget_bytes / REQUEST_SHARE_OF_BUDGET)
     }
 }
+
+/// The table of recent spans takes this share of the memory budget, beside it. A MiB holds 81,920 spans.
+pub const SPAN_COPIES_SHARE_OF_BUDGET: u64 = 128;
+/// It is never larger than this.
+pub const SPAN_COPIES_BYTES_MAX: u64 = 64 * 1024 * 1024;

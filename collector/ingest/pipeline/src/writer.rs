@@ -17,6 +17,7 @@ use crate::limits::{
 };
 use crate::retries::{KnownRequest, RequestKey};
 use crate::series_limit::{SeriesVerdict, VerdictReader};
+use crate::span_copies::SpanCopies;
 use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::{DroppedPoints, WrittenSeriesCache};
@@ -26,6 +27,7 @@ use counter::RecordCounter;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
+use parking_lot::Mutex;
 use record_store::{NewRecords, RecordStore};
 use spill::Spill;
 use std::collections::BTreeMap;
@@ -46,6 +48,8 @@ pub struct StoreWriter {
     log: Arc<TelemetryLog>,
     routes: Vec<SignalRoute>,
     counter: Option<RecordCounter>,
+    /// `None` without a store of spans.
+    span_copies: Option<Mutex<SpanCopies>>,
 }
 
 /// The path of one signal, from its admission to its store.
@@ -85,12 +89,15 @@ pub struct ReplayReport {
 impl StoreWriter {
     /// A writer without stores. Entries of a signal that gets none are left alone.
     pub fn new(log: Arc<TelemetryLog>) -> StoreWriter {
-        StoreWriter { log, routes: Vec::new(), counter: None }
+        StoreWriter { log, routes: Vec::new(), counter: None, span_copies: None }
     }
 
     /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
     pub fn with_records(mut self, ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
         store.set_replaying(self.log.is_replaying());
+        if ingest.signal() == Telemetry::Spans {
+            self.span_copies = Some(Mutex::new(SpanCopies::new(ingest.budget().limit_bytes())));
+        }
         self.routes.push(SignalRoute { ingest, destination: Destination::Records(store) });
         self
     }
@@ -269,23 +276,29 @@ impl StoreWriter {
         let mut entry =
             HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
+        let copies = self.span_copies.as_ref().filter(|_| signal == Telemetry::Spans);
         if let (Destination::Records(store), Some(counter)) = (&route.destination, counter)
             && origin == Origin::Replay
             && position < store.sealed()
         {
             // Its records are in parts already, but its counts are not.
-            if let Ok(batch) = decode_records(&route.ingest, store, &pending) {
+            if let Ok(batch) = decode_new_records(&route.ingest, store, &mut pending, copies) {
                 counter.count(&pending, origin, &batch);
                 entry.is_counted = true;
             }
         } else if self.is_repeat(ledger, &mut pending) {
             route.destination.pass_over(&pending, &mut taken.new);
         } else {
-            match route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
+            match route.destination.take(&route.ingest, pending, origin, (counter, copies), &mut taken.new) {
                 Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
                 Ok(verdict) => {
                     let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
-                    taken.booked.push((tenant, records.saturating_sub(dropped)));
+                    let new = taken.new.last().filter(|_| copies.is_some());
+                    let duplicates = new.map_or(0, |new| records - new.batch.len() as u64);
+                    if duplicates > 0 {
+                        ledger.drop_records(tenant, signal, duplicates, DropReason::Duplicate);
+                    }
+                    taken.booked.push((tenant, records.saturating_sub(dropped + duplicates)));
                     taken.verdicts.extend(verdict);
                     (entry.is_appended, entry.is_counted) = (true, counter.is_some());
                 }
@@ -366,14 +379,14 @@ impl Destination {
     fn take(
         &self,
         ingest: &Ingest,
-        pending: Pending,
+        mut pending: Pending,
         origin: Origin,
-        counter: Option<&RecordCounter>,
+        (counter, copies): (Option<&RecordCounter>, Option<&Mutex<SpanCopies>>),
         new: &mut Vec<NewRecords>,
     ) -> Result<Option<SeriesVerdict>, DecodeError> {
         let dropped = match self {
             Destination::Records(store) => {
-                let batch = decode_records(ingest, store, &pending)?;
+                let batch = decode_new_records(ingest, store, &mut pending, copies)?;
                 if let Some(counter) = counter {
                     counter.count(&pending, origin, &batch);
                 }
@@ -622,6 +635,26 @@ fn decode_records(ingest: &Ingest, store: &RecordStore, pending: &Pending) -> Re
     check_count(batch.len(), pending)?;
     ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
     Ok(batch)
+}
+
+/// Decodes a request without the spans that are stored already, which it adds to the records that `pending` leaves out.
+fn decode_new_records(
+    ingest: &Ingest,
+    store: &RecordStore,
+    pending: &mut Pending,
+    copies: Option<&Mutex<SpanCopies>>,
+) -> Result<DecodedRecords, DecodeError> {
+    let batch = decode_records(ingest, store, pending)?;
+    let rows = copies.map(|copies| copies.lock().note(pending.tenant, &batch, pending.received_at)).unwrap_or_default();
+    if rows.is_empty() {
+        return Ok(batch);
+    }
+    drop(batch);
+    let kept = kept_ordinals(pending.records, &pending.rejected);
+    pending.rejected.extend(rows.iter().map(|row| kept[*row]));
+    pending.rejected.sort_unstable();
+    pending.records -= u32::try_from(rows.len()).expect("they are among the records");
+    decode_records(ingest, store, pending)
 }
 
 fn check_count(found: usize, pending: &Pending) -> Result<(), DecodeError> {

@@ -11,7 +11,7 @@
 //!   other than white space, control characters, `=` and `"`. A pair is a key, `=` and a value: in `"` (`\n`, `\r` and
 //!   `\t` stand for those, a backslash before any other character for that character; after the closing quote comes white
 //!   space or the end), or up to the next space or tab. Every value is text, as it is written: `1.10` is a
-//!   version as often as a number. A bare key is true.
+//!   version as often as a number. A bare key is true. Sequences such as `ESC[36m` may surround a key.
 //!
 //! A body longer than [`STRUCTURED_BODY_BYTES_MAX`], or nested deeper than [`STRUCTURED_BODY_DEPTH_MAX`], has no fields;
 //! nor has any other.

@@ -42,6 +42,12 @@ pub fn in_entries<'v>(entries: &'v Attributes, path: &str) -> Vec<&'v Value> {
     named.into_iter().find(|values| !values.is_empty()).unwrap_or_default()
 }
 
+/// The values of the entries with this key or, without any, those at this path.
+pub fn at_key_or_path<'v>(entries: &'v Attributes, key: &str) -> Vec<&'v Value> {
+    let values: Vec<_> = entries.iter().filter(|(name, _)| **name == *key).map(|(_, value)| value).collect();
+    if values.is_empty() { in_entries(entries, key) } else { values }
+}
+
 /// The ways to split a path in two, the longest first half first; none for a path of too many names.
 pub fn halves(path: &str) -> impl Iterator<Item = (&str, &str)> {
     let is_path = path.split('.').count() <= BODY_PATH_NAMES_MAX;

@@ -44,20 +44,24 @@ pub use export::{ExportEnd, ExportRequest, ExportResult, ExportRow, export};
 pub use fields::{FieldFacts, FieldsRequest, FieldsResult, fields};
 pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use histogram::{HistogramBucket, HistogramRequest, HistogramResult, histogram};
-pub use limits::SPANSET_SPANS_MAX;
-pub use lines::{CountRequest, CountResult, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
+pub use limits::{SPANSET_SPANS_MAX, TRACE_SERIES_MAX};
+pub use lines::{
+    CountRequest, CountResult, LineSteps, LinesRequest, RangeRequest, Windows, count_lines, count_range, label_keys,
+    lines,
+};
 pub use matching::{MatchingRequest, MatchingResult, matching};
 pub use patterns::{PatternFacts, PatternsRequest, PatternsResult, patterns};
 pub use pipeline::{
-    Cell, PipelineRecord, PipelineRequest, PipelineResult, PipelineRows, SlidingRequest, pipeline, pipeline_with_late,
-    sliding,
+    Arrivals, Cell, GroupTexts, PipelineRecord, PipelineRequest, PipelineResult, PipelineRows, RuleRequest, RuleResult,
+    SlidingRequest, pipeline, rule_pipeline, sliding,
 };
 pub use sample::{SampleRequest, SampleResult, sample};
 pub use search::{SearchRequest, SearchResult, search};
 pub use tail::{TailRequest, TailResult, tail};
 pub use traces::{
-    ClockSkew, RootSpan, ServiceShare, SpansetsRequest, SpansetsResult, TraceResult, TraceSummary, TracesOrder,
-    TracesRequest, TracesResult, spansets, trace, traces,
+    ClockSkew, MatchedSet, RootSpan, ServiceShare, SpansetsRequest, SpansetsResult, TraceMetricRequest,
+    TraceMetricResult, TraceResult, TraceSeries, TraceSummary, TracesOrder, TracesRequest, TracesResult, spansets,
+    trace, trace_metric, traces,
 };
 pub use work::Work;
 

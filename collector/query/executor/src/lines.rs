@@ -13,7 +13,7 @@ mod label_columns;
 mod label_sources;
 mod windows;
 
-pub use count::{CountRequest, CountResult, count_lines};
+pub use count::{CountRequest, CountResult, RangeRequest, count_lines, count_range};
 pub use keys::label_keys;
 pub use windows::Windows;
 
@@ -112,6 +112,8 @@ pub struct LineSteps {
     steps: Vec<LineStep>,
     /// What is charged for the one record and entry that exist at a time.
     scratch_bytes: u64,
+    /// What `now` is in templates.
+    now: std::cell::OnceCell<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -127,12 +129,13 @@ impl LineSteps {
             Step::Filter(filter) => RowFilter::compile(filter).map(LineStep::Filter),
             Step::Change(change) => Ok(LineStep::Change(change.clone())),
         });
-        Ok(LineSteps { steps: steps.collect::<Result<_, _>>()?, scratch_bytes: 0 })
+        Ok(LineSteps { steps: steps.collect::<Result<_, _>>()?, scratch_bytes: 0, now: Default::default() })
     }
 
     /// The entry of a record after all steps; `None` if one of them rejects it.
     pub fn entry<'r>(&self, record: &'r Record, guard: &QueryGuard) -> Result<Option<Entry<'r>>, Stop> {
         let mut entry = Entry::of(record);
+        entry.now = *self.now.get_or_init(|| guard.now());
         for step in &self.steps {
             match step {
                 LineStep::Filter(compiled) => {

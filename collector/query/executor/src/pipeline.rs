@@ -15,7 +15,8 @@
 //!
 //! `stats`, `top` and `sort | limit` work on columns: see [`chunk`].
 //!
-//! A pipe that groups or sorts is fed by as many workers as are free. [`sliding`] answers many ranges with one scan.
+//! A pipe that groups or sorts is fed by as many workers as are free. [`rule`] has what alerting rules need in addition, and
+//! [`sliding`] answers many ranges with one scan.
 //!
 //! Start at [`pipeline`].
 
@@ -32,6 +33,7 @@ mod groups;
 mod keys;
 mod parse;
 mod patterns;
+mod rule;
 mod sliding;
 mod sort;
 mod stats;
@@ -43,11 +45,11 @@ mod view;
 pub use cell::Cell;
 pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
+pub use rule::{Arrivals, GroupTexts, RuleRequest, RuleResult, rule_pipeline};
 pub use sliding::{SlidingRequest, sliding};
 pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, place_in, touch_position};
 
-use crate::arrivals::ArrivalCursor;
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
 use crate::scan::{Arrived, Held, Scan, Sources, Window};
 use crate::work::Work;
@@ -145,19 +147,21 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
-    pipeline_with_late(snapshot, request, None, guard)
+    run(snapshot, request, (Arrived::default(), None), &mut |_, _, _| Ok(()), guard)
 }
 
-/// Like [`pipeline`], and also over the records before the range that arrived after `late_after`.
-pub fn pipeline_with_late(
+/// Changes the groups of a `stats` after the scan.
+type Regroup<'a> = dyn FnMut(&mut Stats, &QueryGuard, &mut Held<'_>) -> Result<(), Stop> + 'a;
+
+/// `stop` says why `arrived` is incomplete. `regroup` applies if the records go into a `stats`.
+fn run(
     snapshot: &Snapshot,
     request: &PipelineRequest,
-    late_after: Option<&ArrivalCursor>,
+    (arrived, stop): (Arrived, Option<Stop>),
+    regroup: &mut Regroup<'_>,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
     let mut plan = Plan::new(request)?;
-    let (late_after, stop) = late_after.map(|cursor| cursor.bounds(snapshot, guard)).unwrap_or_default();
-    let arrived = Arrived { late_after, ..Arrived::default() };
     let mut scan = Scan::of_arrivals(snapshot, &plan.filter, Window::of(request.range), arrived, guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
     progress.stop = Stop::first([progress.stop, stop]);
@@ -170,8 +174,13 @@ pub fn pipeline_with_late(
     let mut state = PipelineState { columns: plan.columns.clone(), ..PipelineState::default() };
     let mut memory = None;
     let late_guard = guard.later(PIPES_GRACE);
-    if let Some((target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard) {
-        let made = run.first_rows(target, progress.stopped_at(), &mut state, &mut held, &late_guard);
+    if let Some((mut target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard) {
+        let regrouped = match &mut target {
+            Target::Groups(Groups::Stats(stats)) => regroup(stats, &late_guard, &mut held),
+            Target::Groups(_) | Target::Sort(_) | Target::First(_) | Target::Newest(_) => Ok(()),
+        };
+        let made =
+            regrouped.and_then(|()| run.first_rows(target, progress.stopped_at(), &mut state, &mut held, &late_guard));
         let rest = made.and_then(|()| run.rest(&plan.rest, &mut state, &mut held, &late_guard));
         state.has_more |= state.rows.len() > request.rows_max;
         state.rows.truncate(request.rows_max);

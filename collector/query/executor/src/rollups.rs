@@ -45,6 +45,10 @@ pub(crate) fn take(
     is_one: impl Fn(TimeRange) -> bool,
     guard: &QueryGuard,
 ) -> Vec<CountedGroups> {
+    // A rollup does not know when its records arrived.
+    if scan.sources.arrived().has_conditions() {
+        return Vec::new();
+    }
     let range = scan.range();
     let is_within = |times: TimeRange| range.intersect(times) == times;
     let are_one = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
@@ -94,6 +98,7 @@ fn rollup_of(part: &Part, fields: &[Field]) -> Option<Arc<Option<Rollup>>> {
                 KeyPlace::Column(number) if column.is_none_or(|column| column == number) => column = Some(number),
                 KeyPlace::Column(_) | KeyPlace::Anywhere => return None,
             },
+            Field::Scoped(..) => return None,
             Field::Time | Field::Body | Field::BodyPath(_) | Field::TraceId | Field::SpanId | Field::EventName => {
                 return None;
             }

@@ -3,17 +3,22 @@
 //! A trace is just its spans: nothing is stored about traces as such, so a span that comes late or is in another part
 //! counts like any other. Copies of a span, shared span ids and wrong clocks are dealt with here, for every API.
 //!
-//! Start at [`traces`] and [`trace`]; [`spansets`] takes conditions on whole traces.
+//! Start at [`traces`] and [`trace`]; [`spansets`] and [`trace_metric`] take queries on whole traces.
 
+mod candidates;
 mod clocks;
+mod evaluate;
 mod ids;
 mod kept;
+mod metric;
 mod outline;
+mod relations;
 mod spansets;
 mod summary;
 
 pub use clocks::ClockSkew;
-pub use spansets::{SpansetsRequest, SpansetsResult, spansets};
+pub use metric::{TraceMetricRequest, TraceMetricResult, TraceSeries, trace_metric};
+pub use spansets::{MatchedSet, SpansetsRequest, SpansetsResult, spansets};
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
@@ -30,7 +35,7 @@ use outline::{Outline, repair_ids};
 use record_store::Snapshot;
 use std::collections::HashMap;
 use std::time::Duration;
-use summary::{Gathered, Summaries, Summarized};
+use summary::{Gathered, Summaries};
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -87,26 +92,25 @@ pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) 
         TracesOrder::Newest => newest(snapshot, request, None, guard)?,
         TracesOrder::Slowest => slowest(snapshot, request, guard)?,
     };
-    let all = summarize(snapshot, &mut found, (&request.filter, &[]), guard)?;
-    let traces = all.into_iter().map(|trace| trace.summary).collect();
+    let traces = summarize(snapshot, &mut found, &request.filter, guard)?;
     Ok(TracesResult { traces, scanned: found.scanned, cut_short: found.cut_short, work: found.work })
 }
 
-/// Summarizes the chosen traces, in their order, and adds what that took to `found`. The filters are those of
-/// [`Summaries::new`].
+/// Summarizes the chosen traces, in their order, and adds what that took to `found`. The spans that match `filter`
+/// are counted.
 fn summarize(
     snapshot: &Snapshot,
     found: &mut ChosenTraces,
-    (filter, sets): (&Filter, &[Filter]),
+    filter: &Filter,
     guard: &QueryGuard,
-) -> Result<Vec<Summarized>, QueryError> {
+) -> Result<Vec<TraceSummary>, QueryError> {
     let times = found.chosen.iter().map(|chosen| basics::Timestamp(chosen.time));
     let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(Vec::new()) };
     let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
     let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
     // Traces that were found in time are shown even after the deadline.
     let late_guard = guard.later(PIPES_GRACE);
-    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(filter, sets))?;
+    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(filter))?;
     let mut all = Gathered::default();
     scan.outputs.into_iter().for_each(|drafts| all.absorb(drafts));
     found.cut_short = found.cut_short.into_iter().chain(scan.cut_short).min();

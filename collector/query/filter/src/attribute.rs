@@ -13,7 +13,7 @@ use super::value_test::{
 };
 use crate::guard::{QueryGuard, Stop};
 use engine::{AttributeColumn, Batch, KeyPlace, RestColumn};
-use model::{Value, ValueKind, path};
+use model::{AttributeScope, Value, ValueKind, path};
 
 /// The candidates that have the attribute, and one of whose values passes.
 pub(crate) fn attribute(
@@ -29,18 +29,7 @@ pub(crate) fn attribute(
         KeyPlace::Streams => return in_streams(key, test, slice, candidates, guard),
         KeyPlace::Anywhere => {}
     }
-    let mut passed = RowBitmap::EMPTY;
-    let mut open = candidates;
-    for column in slice.columns().batch().attribute_columns(key) {
-        let here = open.and(slice.valid(column.nulls()));
-        if !here.is_empty() {
-            passed = passed.or(in_column(column, test, slice, here, guard)?);
-            open = open.and_not(here);
-        }
-    }
-    let in_rest = in_rest(key, test, slice, candidates.and_not(passed), guard)?;
-    let passed = passed.or(in_rest.passed);
-    let open = open.and_not(in_rest.has_key);
+    let (passed, open) = in_own(key, test, slice, candidates, guard)?;
     if open.is_empty() {
         return Ok(passed);
     }
@@ -51,6 +40,52 @@ pub(crate) fn attribute(
     }
     let has_key = stream(slice, open, guard, |stream| Ok(stream.attribute(key).is_some()))?;
     Ok(passed.or(at_path(key, test, slice, open.and_not(has_key), guard)?))
+}
+
+/// Like `attribute`, on one level only.
+pub(crate) fn scoped(
+    (scope, key): (AttributeScope, &str),
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
+    if scope != AttributeScope::Record {
+        return stream(slice, candidates, guard, |stream| any_passes(test, scope.in_stream(stream, key), guard));
+    }
+    let (batch, start) = (slice.columns().batch(), slice.rows().start);
+    match batch.key_place(key).unwrap_or(KeyPlace::Anywhere) {
+        KeyPlace::Column(number) => in_only_column(number, test, slice, candidates, guard),
+        KeyPlace::Streams => Ok(RowBitmap::EMPTY),
+        KeyPlace::Anywhere => {
+            let (passed, open) = in_own(key, test, slice, candidates, guard)?;
+            if !key.contains('.') || batch.rest().is_empty() {
+                return Ok(passed);
+            }
+            Ok(passed
+                .or(open.try_retain(|row| any_passes(test, &own_values_at(batch, start + row, key, guard)?, guard))?))
+        }
+    }
+}
+
+/// The candidates of which an own attribute with this key passes, and those that have none.
+fn in_own(
+    key: &str,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<(RowBitmap, RowBitmap), Stop> {
+    let (mut passed, mut open) = (RowBitmap::EMPTY, candidates);
+    for column in slice.columns().batch().attribute_columns(key) {
+        let here = open.and(slice.valid(column.nulls()));
+        if !here.is_empty() {
+            passed = passed.or(in_column(column, test, slice, here, guard)?);
+            open = open.and_not(here);
+        }
+    }
+    let in_rest = in_rest(key, test, slice, candidates.and_not(passed), guard)?;
+    Ok((passed.or(in_rest.passed), open.and_not(in_rest.has_key)))
 }
 
 /// Like `attribute`, for an attribute that is stored only in one column.

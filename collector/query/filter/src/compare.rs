@@ -1,7 +1,7 @@
 //! `field>5`, `field<="m"`, `level>=warn`, `time>-1h`: compares a value with a literal.
 //!
 //! Numbers are compared by value, as are strings that consist entirely of a number; amounts with a unit by magnitude;
-//! strings with a text by code point. Values that cannot be compared do not match.
+//! strings with a text by code point. Values that cannot be compared do not match. An array matches if an element does.
 
 use super::memo::Memo;
 use super::number::Number;

@@ -58,7 +58,7 @@ impl Compiler {
 
     fn count(&mut self, filter: &Filter) -> Result<(), QueryError> {
         self.conditions += 1;
-        self.regexes += usize::from(matches!(filter, Filter::Regex { .. }));
+        self.regexes += usize::from(matches!(filter, Filter::Regex { regex, .. } if !is_plain_text(regex)));
         let is_too_long = match filter {
             Filter::OneOf { values, .. } => values.len() > LIST_VALUES_MAX,
             Filter::Wildcard { wildcard, .. } => wildcard.pieces.len() > WILDCARD_STARS_MAX + 1,
@@ -73,6 +73,18 @@ impl Compiler {
     fn nodes(&mut self, filters: &[Filter], depth: usize) -> Result<Vec<Node>, QueryError> {
         filters.iter().map(|filter| self.node(filter, depth + 1)).collect()
     }
+}
+
+/// True for an escaped text. Its program is small, so it does not count as a regular expression.
+fn is_plain_text(regex: &str) -> bool {
+    let mut letters = regex.chars();
+    while let Some(letter) = letters.next() {
+        let is_escaped = letter == '\\' && letters.next().is_some_and(regex_syntax::is_meta_character);
+        if regex_syntax::is_meta_character(letter) && !is_escaped {
+            return false;
+        }
+    }
+    true
 }
 
 fn all_of(mut parts: Vec<Node>) -> Node {
@@ -203,7 +215,7 @@ fn reading(field: &Field) -> u32 {
         Field::Time | Field::Service | Field::ScopeName | Field::Level => 0,
         Field::BodyPath(_) | Field::Record(RecordField::Message) => 30,
         Field::TraceId | Field::SpanId | Field::EventName | Field::Record(_) => 2,
-        Field::Body | Field::Attribute(_) => 4,
+        Field::Body | Field::Attribute(_) | Field::Scoped(..) => 4,
     }
 }
 

@@ -199,13 +199,19 @@ impl Condition {
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
             Condition::Equals(field, test) if is_id(field) => in_values(test.keys()),
             // A string that is in one column alone has its words among those of values.
-            Condition::Equals(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
+            Condition::Equals(Field::Attribute(key) | Field::Scoped(_, key), test)
+                if group.has_strings_in_column_only(key) =>
+            {
                 in_values(test.keys())
             }
-            Condition::OneOf(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
+            Condition::OneOf(Field::Attribute(key) | Field::Scoped(_, key), test)
+                if group.has_strings_in_column_only(key) =>
+            {
                 test.keys().is_none_or(|values| values.iter().any(|keys| in_values(keys)))
             }
-            Condition::Text(Field::Attribute(key), test) if group.has_strings_in_column_only(key) => {
+            Condition::Text(Field::Attribute(key) | Field::Scoped(_, key), test)
+                if group.has_strings_in_column_only(key) =>
+            {
                 test.index().is_none_or(|index| index.may_be_in_values(group))
             }
             // An attribute may belong to the stream, whose words are not indexed.

@@ -1,13 +1,13 @@
 //! `field="value"`: the field's whole value is this text, character by character.
 //!
 //! A number is equal by value (`5` to `5.0`), a bool by its name; arrays and maps by their text form, bytes by that or by
-//! their base64, which is how they are printed.
+//! their base64, which is how they are printed. An array is also equal if one of its elements is.
 
 use super::bitmap::RowBitmap;
 use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
-use super::value_test::{Prefiltered, ValueTest, WORK_PER_VALUE};
+use super::value_test::{Prefiltered, ValueTest, WORK_PER_VALUE, element_passes};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
 use std::cell::OnceCell;
@@ -74,8 +74,8 @@ impl ValueTest for EqualsTest {
         Ok(*text_form == *self.text || base64_of(text_form) == Some(&*self.text))
     }
 
-    fn structured(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
-        Ok(*text_form == *self.text)
+    fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(*text_form == *self.text || element_passes(self, text_form, guard)?)
     }
 
     fn id(&self, id: &[u8]) -> bool {

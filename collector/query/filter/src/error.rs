@@ -39,6 +39,9 @@ pub enum QueryError {
     /// Context is only available for whole records.
     #[error("context works on records; put it before fields, stats, top and patterns")]
     ContextWithoutRecords,
+    /// The name of a label does not say which attribute is meant.
+    #[error("too many attribute keys map to the same label in this query; use /api/v1/logs/search with the exact key")]
+    TooManyKeys,
     /// A bucket of a histogram has no width.
     #[error("the bucket interval must be greater than 0")]
     BucketWithoutWidth,
@@ -64,6 +67,7 @@ impl QueryError {
             | QueryError::NoColumns
             | QueryError::FieldStays
             | QueryError::ContextWithoutRecords
+            | QueryError::TooManyKeys
             | QueryError::BucketWithoutWidth
             | QueryError::TooManyBuckets { .. } => ErrorClass::Invalid,
         }

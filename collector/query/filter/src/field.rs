@@ -1,6 +1,6 @@
 //! Where the values of a field are.
 
-use super::attribute::attribute;
+use super::attribute::{attribute, scoped};
 use super::bitmap::RowBitmap;
 use super::body::body;
 use super::body_path::body_path;
@@ -42,6 +42,7 @@ pub(crate) fn field(
         Field::Record(RecordField::Name) => body(test, slice, candidates, guard),
         Field::Record(of) => record_field(*of, test, slice, candidates, guard),
         Field::Attribute(key) => attribute(key, test, slice, candidates, guard),
+        Field::Scoped(scope, key) => scoped((*scope, key), test, slice, candidates, guard),
         Field::BodyPath(path) => body_path(path, test, slice, candidates, guard),
     }
 }

@@ -41,6 +41,11 @@ pub enum Stop {
 }
 
 impl QueryGuard {
+    /// The time of day.
+    pub fn now(&self) -> basics::Timestamp {
+        self.clock.now()
+    }
+
     /// A guard with a deadline on the clock's monotonic time. Setting `is_cancelled` ends the query soon after; what
     /// a result holds is reserved from `memory`.
     pub fn new(

@@ -6,7 +6,7 @@ use super::equals::{base64_of, bytes_of};
 use super::index::variable_keys;
 use super::memo::Memo;
 use super::number::Number;
-use super::value_test::ValueTest;
+use super::value_test::{ValueTest, element_passes};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::FEW_VALUES_MAX;
 use std::cell::OnceCell;
@@ -103,8 +103,8 @@ impl ValueTest for OneOfTest {
         Ok(self.texts.contains(text_form) || base64_of(text_form).is_some_and(|printed| self.texts.contains(printed)))
     }
 
-    fn structured(&self, text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
-        Ok(self.texts.contains(text_form))
+    fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.texts.contains(text_form) || element_passes(self, text_form, guard)?)
     }
 
     fn id(&self, id: &[u8]) -> bool {

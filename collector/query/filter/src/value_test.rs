@@ -12,7 +12,7 @@ use model::{Value, ValueKind};
 
 /// An operator with its right-hand side. It is never applied to absent fields. A value fails unless the operator
 /// implements the method for its type.
-pub(crate) trait ValueTest {
+pub(crate) trait ValueTest: Sized {
     /// A string that is known to be short, such as the name of a level.
     fn text(&self, text: &str) -> bool;
 
@@ -41,9 +41,9 @@ pub(crate) trait ValueTest {
         Ok(false)
     }
 
-    /// An array or map, in its text form.
-    fn structured(&self, _text_form: &str, _guard: &QueryGuard) -> Result<bool, Stop> {
-        Ok(false)
+    /// An array or map, in its text form. An array passes if one of its elements does.
+    fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        element_passes(self, text_form, guard)
     }
 
     /// An attribute that was sent without a value.
@@ -247,6 +247,20 @@ pub(crate) fn stored_passes(
             _ => test.guarded_text(text, guard)?,
         },
     })
+}
+
+/// Whether a text form is that of an array with a string, a number or a bool that passes.
+pub(crate) fn element_passes(test: &impl ValueTest, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+    let Some(Value::Array(elements)) = text_form.starts_with('[').then(|| Value::parse_text_form(text_form)).flatten()
+    else {
+        return Ok(false);
+    };
+    for element in elements.iter().filter(|element| element.is_scalar()) {
+        if value_passes(test, element, guard)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// A value of a stream.

@@ -28,6 +28,7 @@ pub(crate) enum Action {
         /// Labels and their keys; without any, all keys.
         chosen: Vec<(Box<str>, Box<str>)>,
     },
+    Unpack,
     Regexp(InterruptibleRegex),
     Pattern(Pattern),
     LineFormat(Template),
@@ -79,6 +80,7 @@ impl Change {
                 entry.fail("LogfmtParserErr", "the line is not logfmt");
             }
             Action::Logfmt { chosen, .. } => logfmt::extract(&line, chosen, entry),
+            Action::Unpack => new_line = json::unpack(&line, entry),
             Action::Regexp(regex) => {
                 let groups = regex.groups(&line, spend)?;
                 for (number, name) in regex.plain().capture_names().enumerate() {
@@ -126,11 +128,14 @@ impl Change {
     }
 
     pub(crate) fn is_parser(&self) -> bool {
-        matches!(self.0, Action::Json(_) | Action::Logfmt { .. } | Action::Regexp(_) | Action::Pattern(_))
+        matches!(
+            self.0,
+            Action::Json(_) | Action::Logfmt { .. } | Action::Unpack | Action::Regexp(_) | Action::Pattern(_)
+        )
     }
 
     pub(crate) fn may_change_line(&self) -> bool {
-        matches!(self.0, Action::LineFormat(_) | Action::Decolorize)
+        matches!(self.0, Action::LineFormat(_) | Action::Decolorize | Action::Unpack)
     }
 
     pub(crate) fn may_change_label(&self, name: &str) -> bool {
@@ -138,7 +143,7 @@ impl Change {
         match &self.0 {
             // A parser never replaces a label of the record, and every record has these two. After `drop` or `keep` it
             // could set them again, but then that stage has changed them.
-            Action::Json(_) | Action::Logfmt { .. } | Action::Regexp(_) | Action::Pattern(_) => {
+            Action::Json(_) | Action::Logfmt { .. } | Action::Unpack | Action::Regexp(_) | Action::Pattern(_) => {
                 ![crate::SERVICE_NAME, crate::DETECTED_LEVEL].contains(&name)
             }
             Action::LabelFormat(formats) => {

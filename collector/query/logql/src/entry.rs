@@ -5,6 +5,7 @@
 
 use crate::labels::{DETECTED_LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
 use crate::limits::{LABEL_BYTES, MADE_BYTES_MAX, TEMPLATE_MORE_BYTES_MAX};
+use basics::Timestamp;
 use model::{Level, Record, Stream, UNNAMED_SERVICE, Value};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use std::collections::BTreeMap;
 pub(crate) const ERROR: &str = "__error__";
 
 /// The labels of a record's own fields, other than its level.
-pub(crate) const RECORD_LABELS: [&str; 4] = ["trace_id", "span_id", "event_name", "severity_text"];
+pub(crate) const RECORD_LABELS: [&str; 5] = ["trace_id", "span_id", "event_name", "severity_text", "severity_number"];
 
 /// Where a label comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +34,9 @@ pub struct Entry<'r> {
     pub line: Cow<'r, str>,
     /// The value that `unwrap` has read.
     pub sample: Option<f64>,
+    /// What `now` is in a template. It is the time of the record unless the caller sets it.
+    pub now: Timestamp,
+    pub(crate) time: Timestamp,
     pub(crate) labels: BTreeMap<Cow<'r, str>, (Cow<'r, str>, LabelKind)>,
     /// How much the stages may still add.
     pub(crate) room: usize,
@@ -65,15 +69,26 @@ impl<'r> Entry<'r> {
             record.span_id.map(|id| id.to_string()).unwrap_or_default().into(),
             Cow::Borrowed(&record.event_name),
             Cow::Borrowed(&record.severity_text),
+            if record.severity.0 == 0 { "".into() } else { record.severity.0.to_string().into() },
         ];
         let entry = Entry::labelled(&record.stream, record.severity.level(), own, &record.attributes);
-        let entry = Entry { line: text_of(&record.body), ..entry };
+        let entry =
+            Entry { line: text_of(&record.body), time: record.position.time, now: record.position.time, ..entry };
         Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
     }
 
     /// The entry of a line without labels.
     pub(crate) fn of_line(line: &'r str) -> Entry<'r> {
-        Entry { line: line.into(), sample: None, labels: BTreeMap::new(), room: MADE_BYTES_MAX, text_bytes_max: 0 }
+        let (time, now) = (Timestamp(0), Timestamp(0));
+        Entry {
+            line: line.into(),
+            sample: None,
+            time,
+            now,
+            labels: BTreeMap::new(),
+            room: MADE_BYTES_MAX,
+            text_bytes_max: 0,
+        }
     }
 
     /// The entry of a record that has nothing but a stream and a level.

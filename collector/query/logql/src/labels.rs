@@ -80,6 +80,7 @@ impl Keys {
             "event_name" => Some(Field::EventName),
             "scope_name" => Some(Field::ScopeName),
             "severity_text" => Some(Field::Record(RecordField::SeverityText)),
+            "severity_number" => Some(Field::Record(RecordField::SeverityNumber)),
             _ => None,
         };
         let keys = match self.labels.binary_search_by(|(label, _)| (**label).cmp(name)) {

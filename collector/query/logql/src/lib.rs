@@ -23,6 +23,7 @@ mod labels;
 mod plan;
 
 mod label_steps;
+mod range_results;
 
 #[doc(hidden)]
 pub mod fuzz;
@@ -36,6 +37,7 @@ pub use labels::{DETECTED_LEVEL, Keys, LabelSource, SERVICE_NAME, UNKNOWN_LEVEL,
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};
 pub use query::{Grouping, LogQuery, MetricQuery, Parsed, Query, RangeFunction, RangeQuery, Statistic};
+pub use range_results::{RangeResults, RangeSeries};
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,7 @@ pub const DEPTH_MAX: usize = 32;
 pub const ITEMS_MAX: usize = 64;
 /// Most range aggregations in a query: each is a scan.
 pub const RANGES_MAX: usize = 16;
-/// Most regular expressions and line filters in all log queries of one text.
+/// Most regular expressions in all log queries of one text.
 pub const REGEXES_MAX: usize = 2 * model::limits::REGEXES_MAX;
 /// Most memory of those together. They are compiled before the caller can reserve it.
 pub(crate) const REGEXES_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -28,3 +28,9 @@ pub(crate) const TEMPLATE_MORE_BYTES_MAX: usize = 8 * 1024;
 pub(crate) const ERROR_DETAILS_CHARS_MAX: usize = 180;
 /// The memory of a label beside its name and value.
 pub(crate) const LABEL_BYTES: usize = 96;
+/// Regular expressions that a template keeps compiled. At the limit all are dropped.
+pub(crate) const TEMPLATE_REGEXES_MAX: usize = 8;
+/// The program of each. A larger one makes the template fail.
+pub(crate) const TEMPLATE_REGEX_BYTES_MAX: usize = 128 * 1024;
+/// The memory of a line filter that is a plain text, for each of its bytes and for 256 more.
+pub(crate) const LITERAL_BYTES_PER_BYTE: usize = 128;

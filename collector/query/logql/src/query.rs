@@ -31,6 +31,20 @@ pub struct LogQuery {
     pub(crate) stages: Vec<Stage>,
 }
 
+impl LogQuery {
+    /// The labels to which the selector gives one value, with that value.
+    pub fn equalities(&self) -> impl Iterator<Item = (&str, &str)> {
+        let matchers = match self.stages.first() {
+            Some(Stage::Filter(Condition::And(matchers))) => &matchers[..],
+            _ => &[],
+        };
+        matchers.iter().filter_map(|matcher| match matcher {
+            Condition::Label(name, Test::OneOf(values)) if values.len() == 1 => Some((&**name, &*values[0])),
+            _ => None,
+        })
+    }
+}
+
 /// An expression over range aggregations.
 #[derive(Debug, Clone)]
 pub struct MetricQuery {
@@ -94,6 +108,8 @@ pub enum Statistic {
     Deviation,
     /// A quantile from 0 to 1, interpolated between the two nearest values.
     Quantile(f64),
+    /// The increase per second of a counter, with its resets, extrapolated as in PromQL's `rate`. It is 0 for one value.
+    CounterRate,
 }
 
 impl RangeFunction {

@@ -101,6 +101,44 @@ fn templates_have_the_whole_language_of_go() {
 }
 
 #[test]
+fn each_function_of_templates_gives_its_documented_result() {
+    let cases = [
+        (r#"lower "Ab"; upper "Ab"; title "a b"; ToLower "Ab"; ToUpper "Ab""#, "ab|AB|A B|ab|AB"),
+        (r#"trim " a "; trimAll "$" "$5$"; trimPrefix "a" "aba"; trimSuffix "a" "aba""#, "a|5|ba|ab"),
+        (r#"Trim "xax" "x"; TrimLeft "xax" "x"; TrimRight "xax" "x"; TrimSpace " a""#, "a|ax|xa|a"),
+        (r#"TrimPrefix "aba" "a"; TrimSuffix "aba" "a"; Replace "aaa" "a" "b" 2"#, "ba|ab|bba"),
+        (r#"trunc 2 "hello"; trunc -2 "hello"; substr 1 3 "hello"; substr 3 -1 "hello""#, "he|lo|el|lo"),
+        (r#"replace "l" "L" "hello"; repeat 2 "ab"; indent 2 "a"; nindent 1 "a""#, "heLLo|abab|  a|\n a"),
+        (r#"alignLeft 3 "a"; alignRight 3 "a"; alignLeft 2 "abc"; alignRight 2 "abc""#, "a  |  a|ab|bc"),
+        (
+            r#"default "-" .none; contains "e" "hello"; hasPrefix "e" "hello"; hasSuffix "o" "hello""#,
+            "-|true|false|true",
+        ),
+        (
+            r#"count "a|b" "abc"; regexReplaceAll "(a)b" "abab" "${1}"; regexReplaceAllLiteral "a" "ab" "${1}""#,
+            "2|aa|${1}b",
+        ),
+        (r#"b64enc "ab"; b64dec "YWI"; urlencode "a b/"; urldecode "a+b%2F""#, "YWI=|ab|a+b%2F|a b/"),
+        (r#"index (fromJson "{\"a\":[1,2.5]}").a 1; printf "%5.1f" (float64 "2.25"); int "7""#, "2.5|  2.2|7"),
+        (r#"add 1 "2" 3; sub 1 2; mul 2 3; div 7 2; mod 7 2; max 1 3 2; min 2 1"#, "6|-1|6|3|1|3|1"),
+        ("addf 0.1 0.2; subf 1 0.25; mulf 1.5 2; divf 1 4; maxf 1 2.5; minf 1.5 2", "0.3|0.75|3|0.25|2.5|1.5"),
+        ("ceil 1.2; floor 1.8; round 1.255 1; round 1.26 1 0.7", "2|1|1.3|1.2"),
+        (r#"bytes "2KiB"; duration "1m30s"; duration_seconds "250ms""#, "2048|90|0.25"),
+        (
+            r#"unixEpoch (toDate "2006-01-02" "2021-11-02"); date "Jan _2 15:04" (unixToTime "1635811260000")"#,
+            "1635811200|Nov  2 00:01",
+        ),
+        (r#"unixEpochMillis (toDateInZone "2006-01-02" "Asia/Seoul" "1970-01-02"); unixEpochNanos now"#, "54000000|0"),
+        ("__line__; eq (unixEpoch __timestamp__) __timestamp__.Unix", "x|true"),
+    ];
+    for (calls, want) in cases {
+        let actions: Vec<String> = calls.split("; ").map(|call| format!("{{{{ {call} }}}}")).collect();
+        check(&format!("| line_format `{}`", actions.join("|")), "x", &format!("=> {want}"));
+    }
+    check("| line_format `{{ div 1 0 }}`", "x", "__error__=TemplateFormatErr");
+}
+
+#[test]
 fn a_template_reports_its_work_and_copies_only_the_labels_that_it_uses() {
     let record = record(&format!("short=1 long={}", "x".repeat(100_000)));
     for (template, want) in [
@@ -182,13 +220,13 @@ fn an_error_has_its_position_and_says_what_to_do() {
         ("{a=\"b\"\n c}", (2, 2), "`,` or `}`"),
         ("{a=\"\\d\"}", (1, 4), "use backquotes"),
         ("{a=~\"(+\"}", (1, 5), "invalid regular expression"),
-        ("{} | unpack", (1, 6), "/api/v1/logs/query"),
+        ("{} | distinct a", (1, 6), "/api/v1/logs/query"),
         ("{} | a > b", (1, 10), "a duration such as 250ms"),
         ("{} |> `<a>`", (1, 7), "write <_>"),
-        ("{} | line_format `{{ add 1 2 }}`", (1, 18), "function \"add\" not defined"),
+        ("{} | line_format `{{ toJson 1 }}`", (1, 18), "function \"toJson\" not defined"),
         ("{} | line_format `{{ if .a }}x`", (1, 18), "has no matching {{end}}"),
         ("{} | line_format `{{ else }}`", (1, 18), "unexpected {{else}}"),
-        ("rate_counter({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
+        ("deriv({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
         ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),
         ("sum(up)", (1, 5), "count_over_time"),
         ("sum_over_time({}[1m])", (1, 1), "needs a label to unwrap"),

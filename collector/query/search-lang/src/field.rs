@@ -153,7 +153,7 @@ fn named(name: &str, signal: Signal) -> Option<Field> {
 pub fn name_of(field: &Field, signal: Signal) -> String {
     let name = field.column_name();
     match field {
-        Field::Attribute(key) => {
+        Field::Attribute(key) | Field::Scoped(_, key) => {
             let is_bare = bare_name(key) == Some(key) && matches!(named(key, signal), Some(Field::Attribute(_)));
             if is_bare { name } else { quote(key) }
         }

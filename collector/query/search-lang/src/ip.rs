@@ -43,6 +43,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
         | Field::ScopeName
         | Field::Record(_)
         | Field::Attribute(_)
+        | Field::Scoped(..)
         | Field::BodyPath(_) => {}
     }
     let (from, to) = (address(sides.from), address(sides.to));

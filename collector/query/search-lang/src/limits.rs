@@ -22,3 +22,5 @@ pub const TOP_VALUES_MAX: u32 = 10_000;
 pub const CONTEXT_RECORDS_MAX: u32 = 1_000;
 /// Largest `limit`.
 pub const PIPE_LIMIT_MAX: u32 = 1_000_000;
+/// Most operators of a TraceQL query that do not merge into a list of conditions. Evaluation recurses up to this deep.
+pub const TRACEQL_OPERATORS_MAX: usize = 128;

@@ -1,31 +1,35 @@
-//! The selectors of TraceQL, Tempo's language, compiled to the same filters as our own language.
+//! TraceQL, Tempo's language. A comparison of a field with a constant becomes the same filter as in our own language.
 //!
-//! Understood: `{ … }` with `&&`, `||`, `!` and parentheses; `&&` and `||` between selectors; `| select(…)` and a
-//! further `| { … }`. Structural operators, aggregates, arithmetic and metrics get an error that names our own search.
+//! Always true:
+//! - a construct that is not supported is refused by name;
+//! - `&&` and `||` bind equally tightly, from left to right, as in Tempo;
+//! - a query has the limits of length, depth and clauses that our own have.
 //!
-//! Always true: a query has the limits of length, depth and clauses that our own have.
-//!
-//! Start at [`parse`]. Names are resolved in `attribute.rs`, and comparisons in `comparison.rs`.
+//! Start at [`parse`]. This file reads the operators on span sets, [`expression`] what is inside a selector, and [`metric`]
+//! the functions that make series.
 
 mod attribute;
 mod comparison;
+mod expression;
+mod metric;
 mod token;
 
 pub use attribute::{Attribute, INTRINSICS, Subject};
 
 use crate::error::SearchLangError;
-use crate::limits::{CLAUSES_MAX, DEPTH_MAX, PIPE_ITEMS_MAX, TEXT_BYTES_MAX};
+use crate::limits::{CLAUSES_MAX, DEPTH_MAX, PIPE_ITEMS_MAX, TEXT_BYTES_MAX, TRACEQL_OPERATORS_MAX};
 use crate::regex::Cost;
-use comparison::{Condition, Operator, compare};
-use model::{Filter, TraceFilter};
+use model::{BinaryOperator, Filter, Relation, RelationKind, Spanset, TraceMetric};
 use std::ops::Range;
 use token::{Token, tokens};
 
 /// A compiled query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TraceQuery {
-    /// Which traces match.
-    pub filter: TraceFilter,
+    /// Which spans match.
+    pub spanset: Spanset,
+    /// The series that are made of them, if the query ends with a function such as `rate()`.
+    pub metric: Option<TraceMetric>,
     /// The attributes that it compares or selects, each once. Answers show their values.
     pub attributes: Vec<Attribute>,
     /// An estimate of the memory that its regular expressions take while it runs.
@@ -42,17 +46,19 @@ pub fn parse(text: &str) -> Result<TraceQuery, SearchLangError> {
     }
     let mut tokens = tokens(text)?;
     tokens.reverse();
-    let mut parser = Parser { text, tokens, depth: 0, clauses: 0, attributes: Vec::new(), cost: Cost::default() };
-    let filter = parser.pipeline()?;
+    let (attributes, cost) = Default::default();
+    let mut parser =
+        Parser { text, tokens, end: 0, depth: 0, clauses: 0, operators: 0, is_of_set: false, attributes, cost };
+    let (spanset, metric) = (parser.pipeline()?, parser.metric()?);
     parser.hints()?;
     if !parser.tokens.is_empty() {
         return Err(parser.unexpected("the end of the query"));
     }
-    Ok(TraceQuery { filter, attributes: parser.attributes, regex_bytes: parser.cost.bytes })
+    Ok(TraceQuery { spanset, metric, attributes: parser.attributes, regex_bytes: parser.cost.bytes })
 }
 
 /// The error for a part of TraceQL that is not understood.
-pub fn unsupported(span: Range<usize>, what: &str) -> SearchLangError {
+fn unsupported(span: Range<usize>, what: &str) -> SearchLangError {
     let message = format!(
         "this server does not support {what} in TraceQL; Outrigger's own search can count, group and sort spans: \
          `outrigger traces 'status:error | stats count() by service'`, or /api/v1/spans/query"
@@ -64,39 +70,65 @@ struct Parser<'t> {
     text: &'t str,
     /// The next one is last.
     tokens: Vec<(Token<'t>, Range<usize>)>,
+    /// Where the last token that was read ends.
+    end: usize,
     depth: usize,
     clauses: usize,
+    operators: usize,
+    /// The current expression is about a span set, so it has aggregates and no attributes.
+    is_of_set: bool,
     attributes: Vec<Attribute>,
     cost: Cost,
 }
 
 type Parsed<T> = Result<T, SearchLangError>;
 
+/// The structural operators without `!` or `&`.
+const RELATIONS: [(&str, RelationKind); 5] = [
+    (">", RelationKind::Child),
+    ("<", RelationKind::Parent),
+    (">>", RelationKind::Descendant),
+    ("<<", RelationKind::Ancestor),
+    ("~", RelationKind::Sibling),
+];
+
 impl<'t> Parser<'t> {
-    fn pipeline(&mut self) -> Parsed<TraceFilter> {
-        let mut filter = self.spansets()?;
-        while self.take("|") {
-            let span = self.span();
-            if self.take_word("select") {
-                self.select()?;
-                continue;
-            }
-            if !matches!(self.tokens.last(), Some((Token::Sign("{"), _))) {
-                return Err(self.unsupported_or("`select` or a selector"));
-            }
-            filter = match (filter, self.spanset()?) {
-                // Kept flat, so that a long pipe makes no deep filter.
-                (TraceFilter::Spans(Filter::And(mut all)), TraceFilter::Spans(next)) => {
-                    all.push(next);
-                    TraceFilter::Spans(Filter::And(all))
+    /// Ends before the `|` of a metrics function.
+    fn pipeline(&mut self) -> Parsed<Spanset> {
+        let mut stages = Vec::new();
+        loop {
+            match (stages.pop(), self.stage()?) {
+                (Some(Spanset::Select(first)), Some(Spanset::Select(next))) => {
+                    stages.push(Spanset::Select(self.logical(first, BinaryOperator::And, next)?));
                 }
-                (TraceFilter::Spans(first), TraceFilter::Spans(next)) => {
-                    TraceFilter::Spans(Filter::And(vec![first, next]))
-                }
-                _ => return Err(unsupported(span, "a selector in a pipe together with conditions on whole traces")),
-            };
+                (last, next) => stages.extend(last.into_iter().chain(next)),
+            }
+            if self.is_before_metric() || !self.take("|") {
+                break;
+            }
+            self.count_clause()?;
         }
-        Ok(filter)
+        Ok(<[Spanset; 1]>::try_from(stages).map_or_else(Spanset::Pipeline, |[only]| only))
+    }
+
+    /// `None` for `select`, which changes no span set.
+    fn stage(&mut self) -> Parsed<Option<Spanset>> {
+        if self.take_word("select") {
+            return self.select().map(|()| None);
+        }
+        if self.take_word("coalesce") {
+            return self.expect("(").and_then(|()| self.expect(")")).map(|()| Some(Spanset::Coalesce));
+        }
+        if self.take_word("by") {
+            let by = |(name, value)| Spanset::By(format!("by({name})").into(), value);
+            let mut all: Vec<Spanset> = self.labels()?.into_iter().map(by).collect();
+            return Ok(Some(if all.len() == 1 { all.remove(0) } else { Spanset::Pipeline(all) }));
+        }
+        let first = self.tokens.iter().rev().map(|(token, _)| token).find(|token| **token != Token::Sign("("));
+        if first.is_none_or(|token| *token == Token::Sign("{")) {
+            return self.spansets().map(Some);
+        }
+        self.test_of_set().map(|test| Some(Spanset::Test(test)))
     }
 
     fn select(&mut self) -> Parsed<()> {
@@ -105,7 +137,7 @@ impl<'t> Parser<'t> {
             let Some((Token::Word(name), span)) = self.tokens.last().cloned() else {
                 return Err(self.unexpected("an attribute"));
             };
-            self.tokens.pop();
+            self.advance();
             self.attribute(name, span)?;
             if !self.take(",") {
                 return self.expect(")");
@@ -123,70 +155,50 @@ impl<'t> Parser<'t> {
         self.expect(")")
     }
 
-    fn spansets(&mut self) -> Parsed<TraceFilter> {
-        let all = |parser: &mut Self| Ok(only_or(parser.list("&&", Self::spanset)?, TraceFilter::And));
-        Ok(only_or(self.list("||", all)?, TraceFilter::Or))
+    fn spansets(&mut self) -> Parsed<Spanset> {
+        let mut left = self.related()?;
+        while let Some(join) =
+            self.take("&&").then_some(Spanset::And as fn(_, _) -> _).or_else(|| self.take("||").then_some(Spanset::Or))
+        {
+            self.count_operator()?;
+            left = join(Box::new(left), Box::new(self.related()?));
+        }
+        Ok(left)
     }
 
-    fn spanset(&mut self) -> Parsed<TraceFilter> {
+    fn related(&mut self) -> Parsed<Spanset> {
+        let mut left = self.spanset()?;
+        while let Some((Token::Sign(sign), _)) = self.tokens.last()
+            && let Some((_, kind)) = RELATIONS.iter().find(|(plain, _)| *plain == sign.trim_start_matches(['!', '&']))
+        {
+            let relation = Relation { kind: *kind, is_negated: sign.starts_with('!'), is_union: sign.starts_with('&') };
+            self.advance();
+            self.count_operator()?;
+            left = Spanset::Related(Box::new(left), relation, Box::new(self.spanset()?));
+        }
+        Ok(left)
+    }
+
+    fn spanset(&mut self) -> Parsed<Spanset> {
         self.count_clause()?;
         if self.take("(") {
-            let filter = self.nested(Self::pipeline)?;
-            return self.expect(")").map(|()| filter);
+            let spanset = self.nested(Self::pipeline)?;
+            return self.expect(")").map(|()| spanset);
         }
-        self.expect("{")?;
-        if self.take("}") {
-            return Ok(TraceFilter::Spans(Filter::All));
-        }
-        let condition = self.conditions()?;
-        self.expect("}").map(|()| condition.into_selector())
-    }
-
-    fn conditions(&mut self) -> Parsed<Condition> {
-        let all = |parser: &mut Self| {
-            let span = parser.span();
-            Condition::all(parser.list("&&", Self::condition)?).ok_or_else(|| unsupported(span, MIXED))
-        };
-        Ok(Condition::any(self.list("||", all)?))
-    }
-
-    fn condition(&mut self) -> Parsed<Condition> {
         let span = self.span();
-        if self.take("!") {
-            return self.nested(Self::condition)?.negated().ok_or_else(|| unsupported(span, MIXED));
+        if !self.take("{") {
+            let is_aggregate = self.tokens.last().is_some_and(|(token, _)| matches!(token, Token::Word(word) if word.starts_with(|first: char| first.is_ascii_digit())));
+            return Err(if is_aggregate {
+                unsupported(span, "a comparison with a pipeline in parentheses")
+            } else {
+                self.unexpected("`{`")
+            });
         }
-        if self.take("(") {
-            let condition = self.nested(Self::conditions)?;
-            return self.expect(")").map(|()| condition);
+        if self.take("}") {
+            return Ok(Spanset::matching(Filter::All));
         }
-        self.count_clause()?;
-        let left = self.operand()?;
-        let operator = self.tokens.last().and_then(|(token, _)| Operator::of(token));
-        let ((name, value), operator) = match (operator, &left.0) {
-            (Some(operator), _) => {
-                self.tokens.pop();
-                let right = self.operand()?;
-                if left.0.is_value() { ((right, left), operator.mirrored()) } else { ((left, right), operator) }
-            }
-            (None, Token::Word("true")) => return Ok(Condition::Span(Filter::All)),
-            (None, Token::Word("false")) => return Ok(Condition::Span(Filter::Or(Vec::new()))),
-            (None, _) if !self.ends_condition() => return Err(self.unexpected("a comparison")),
-            (None, _) => ((left, (Token::Word("true"), span)), Operator::Equal),
-        };
-        let attribute = match name {
-            (token @ Token::Word(word), span) if !token.is_value() => self.attribute(word, span)?,
-            (_, span) => return Err(unsupported(span, "comparisons without an attribute")),
-        };
-        compare(&attribute.subject, operator, value, &mut self.cost)
-    }
-
-    fn ends_condition(&self) -> bool {
-        matches!(self.tokens.last(), Some((Token::Sign("}" | ")" | "&&" | "||"), _)))
-    }
-
-    fn operand(&mut self) -> Parsed<(Token<'t>, Range<usize>)> {
-        let operand = self.tokens.pop_if(|(token, _)| !matches!(token, Token::Sign(_)));
-        operand.ok_or_else(|| self.unexpected("an attribute or a value"))
+        let condition = self.condition()?;
+        self.expect("}").map(|()| Spanset::Select(condition))
     }
 
     fn attribute(&mut self, name: &str, span: Range<usize>) -> Parsed<Attribute> {
@@ -204,16 +216,7 @@ impl<'t> Parser<'t> {
         Ok(attribute)
     }
 
-    /// One or more items with a sign between them.
-    fn list<T>(&mut self, between: &str, mut item: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
-        let mut items = vec![item(self)?];
-        while self.take(between) {
-            items.push(item(self)?);
-        }
-        Ok(items)
-    }
-
-    fn nested<T>(&mut self, inner: fn(&mut Self) -> Parsed<T>) -> Parsed<T> {
+    fn nested<T>(&mut self, inner: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
         if self.depth == DEPTH_MAX {
             return Err(SearchLangError::new(
                 self.span(),
@@ -237,12 +240,28 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
+    fn count_operator(&mut self) -> Parsed<()> {
+        self.operators += 1;
+        if self.operators > TRACEQL_OPERATORS_MAX {
+            let message =
+                format!("a query can have at most {TRACEQL_OPERATORS_MAX} operators besides lists of conditions");
+            return Err(SearchLangError::new(self.span(), message));
+        }
+        Ok(())
+    }
+
+    fn advance(&mut self) {
+        self.end = self.tokens.pop().map_or(self.end, |(_, span)| span.end);
+    }
+
     fn take(&mut self, sign: &str) -> bool {
-        self.tokens.pop_if(|(token, _)| matches!(token, Token::Sign(found) if *found == sign)).is_some()
+        let is_next = matches!(self.tokens.last(), Some((Token::Sign(found), _)) if *found == sign);
+        is_next.then(|| self.advance()).is_some()
     }
 
     fn take_word(&mut self, word: &str) -> bool {
-        self.tokens.pop_if(|(token, _)| *token == Token::Word(word)).is_some()
+        let is_next = matches!(self.tokens.last(), Some((Token::Word(found), _)) if *found == word);
+        is_next.then(|| self.advance()).is_some()
     }
 
     fn expect(&mut self, sign: &str) -> Parsed<()> {
@@ -254,35 +273,13 @@ impl<'t> Parser<'t> {
         self.tokens.last().map_or(0..self.text.len(), |(_, span)| span.clone())
     }
 
-    /// The error at a word that may begin an aggregate or a metric.
-    fn unsupported_or(&self, expected: &str) -> SearchLangError {
-        match self.tokens.last() {
-            Some((Token::Word(word), span)) => unsupported(span.clone(), &format!("`{word}`")),
-            _ => self.unexpected(expected),
-        }
-    }
-
     fn unexpected(&self, expected: &str) -> SearchLangError {
         let message = match self.tokens.last() {
-            Some((Token::Sign(sign), span))
-                if sign.contains(['<', '>', '~']) && expected != "an attribute or a value" =>
-            {
-                return unsupported(span.clone(), &format!("the structural operator `{sign}`"));
-            }
-            Some((Token::Sign("+" | "-" | "*" | "/" | "%" | "^"), span)) => {
-                return unsupported(span.clone(), "arithmetic");
-            }
             Some((_, span)) => format!("expected {expected} at `{}`", &self.text[span.clone()]),
             None => format!("unexpected end of query; expected {expected}"),
         };
         SearchLangError::new(self.span(), message)
     }
-}
-
-const MIXED: &str = "this mix of conditions on a span and on its whole trace";
-
-fn only_or<T>(parts: Vec<T>, join: fn(Vec<T>) -> T) -> T {
-    <[T; 1]>::try_from(parts).map_or_else(join, |[only]| only)
 }
 
 #[cfg(test)]

@@ -38,6 +38,7 @@ pub(crate) fn has(field: &Field, word: &Word, present: Present) -> Result<Filter
             | Field::EventName
             | Field::ScopeName
             | Field::Attribute(_)
+            | Field::Scoped(..)
             | Field::BodyPath(_) => {
                 if let Some(range) = ip::network(word)? {
                     return Ok(Filter::InIpRange { field: field.clone(), range });
@@ -95,6 +96,7 @@ pub(crate) fn whole(field: &Field, word: &Word, present: Present) -> Result<Box<
         | Field::ScopeName
         | Field::Record(_)
         | Field::Attribute(_)
+        | Field::Scoped(..)
         | Field::BodyPath(_) => Ok(word.text.as_str().into()),
     }
 }
@@ -122,6 +124,7 @@ pub(crate) fn compare(
         | Field::ScopeName
         | Field::Record(_)
         | Field::Attribute(_)
+        | Field::Scoped(..)
         | Field::BodyPath(_)
             if word.is_quoted() =>
         {
@@ -135,6 +138,7 @@ pub(crate) fn compare(
         | Field::ScopeName
         | Field::Record(_)
         | Field::Attribute(_)
+        | Field::Scoped(..)
         | Field::BodyPath(_) => {
             let amount = || Amount::parse(&word.text).map(Literal::Amount);
             let literal = Literal::number(&word.text).or_else(amount);

@@ -22,6 +22,8 @@ pub struct Layout {
     severity: Option<usize>,
     /// Which of the own columns holds how long a record lasts.
     duration: Option<usize>,
+    /// Which of the own columns holds the trace id, if records expire together with their trace.
+    trace_id: Option<usize>,
     common: [FieldRef; COMMON_COLUMNS],
     attributes: [FieldRef; 2],
     spellings: Spellings,
@@ -75,6 +77,7 @@ impl Layout {
             message,
             severity: None,
             duration: None,
+            trace_id: None,
             spellings: Spellings::default(),
             collector: CollectorId::default(),
             summaries: None,
@@ -127,6 +130,21 @@ impl Layout {
     /// The severities of a batch; none without such a column.
     pub(crate) fn severities<'a>(&self, batch: &'a Batch) -> &'a [u8] {
         self.severity.map_or(&[], |column| batch.own_column(column).as_primitive::<UInt8Type>().values())
+    }
+
+    /// Names the column of trace ids. Retention then keeps all records of a trace as long as a failed one.
+    #[must_use]
+    pub fn with_whole_traces(self, column: usize) -> Layout {
+        Layout { trace_id: Some(column), ..self }
+    }
+
+    pub(crate) fn has_whole_traces(&self) -> bool {
+        self.trace_id.is_some()
+    }
+
+    /// The trace id of each record; none unless records expire with their trace.
+    pub(crate) fn trace_ids<'a>(&self, batch: &'a Batch) -> &'a [[u8; 16]] {
+        self.trace_id.map_or(&[], |column| batch.own_column(column).as_fixed_size_binary().value_data().as_chunks().0)
     }
 
     /// Names the `Int64` column that holds how many nanoseconds a record lasts.

@@ -82,3 +82,6 @@ const _: () = assert!(BATCH_RECORDS_FULL * 2 <= BATCH_RECORDS_MAX);
 const _: () = assert!(BATCH_TEXT_BYTES_MAX < 1 << 30);
 // A column's number is one byte, and the last one means "in the list".
 const _: () = assert!(ATTRIBUTE_COLUMNS_MAX < 255);
+/// A span is kept with a failed span of its trace if no more than this lies between them. Each split reads the levels of this much
+/// data on both sides of its part.
+pub const FAILED_TRACE_REACH: std::time::Duration = std::time::Duration::from_secs(3_600);

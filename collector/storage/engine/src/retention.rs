@@ -10,10 +10,12 @@
 //! Start at [`leaving`] and [`days_left`].
 
 mod expiry;
+mod failed_traces;
 mod rules;
 
 pub use expiry::PartExpiry;
 pub(crate) use expiry::{RetentionClass, expiry_of};
+pub use failed_traces::FailedTraces;
 pub(crate) use rules::StreamRetention;
 pub use rules::{RetentionRule, RetentionRules, TenantNames, TenantRetention};
 

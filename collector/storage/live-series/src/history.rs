@@ -1,5 +1,7 @@
 //! Passes incoming points to a store that keeps the history of series. The samples are those that a scrape would show,
 //! at the times that their senders gave. Native histograms are the exception: they are passed as they were sent.
+//!
+//! A late delta joins the newest total. Corrections move it from there to its own time (docs/decisions/0026).
 
 use crate::bounds::Bounds;
 use crate::labels::{pairs, unescaped};
@@ -66,6 +68,32 @@ impl Recorded {
         each_sample(value, &mut |sample| {
             let Some(number) = numbers.next() else { return };
             append(number, &|| named.labels_of(&sample), model::Sample::float(time_ms, sample.value), sink);
+        });
+    }
+
+    /// Moves a delta from the total at `total_ms`, which was just recorded, to its own interval.
+    fn record_late_delta(
+        &mut self,
+        named: &SeriesName<'_>,
+        step: &SeriesValue,
+        (Interval { start_ms, time_ms }, total_ms): (Interval, i64),
+        sink: &mut dyn SeriesSink,
+    ) {
+        let mut numbers = self.numbers.iter_mut();
+        each_sample(step, &mut |sample| {
+            let Some(number) = numbers.next() else { return };
+            let start = (start_ms != 0 && start_ms < time_ms).then_some((start_ms, 0.0));
+            let taken_out = (sample.value != 0.0).then_some((total_ms, -sample.value));
+            for (time_ms, count) in start.into_iter().chain([(time_ms, sample.value)]).chain(taken_out) {
+                let correction = Arc::new(model::Sample::delta_correction(count));
+                let (start_ms, value) = (model::Sample::CORRECTION_START_MS, SampleValue::Histogram(&correction));
+                append(
+                    number,
+                    &|| named.labels_of(&sample),
+                    model::Sample { time_ms: time_ms - 1, start_ms, value },
+                    sink,
+                );
+            }
         });
     }
 
@@ -158,8 +186,15 @@ pub(crate) enum Taken {
     Newest {
         zero_at_ms: Option<i64>,
     },
-    /// It is older than the value.
-    Late(SeriesValue),
+    /// It is a delta that starts after the point before has ended. The total had this value until then.
+    AfterGap(SeriesValue),
+    /// It is a total that is older than the value.
+    Late {
+        value: SeriesValue,
+        zero_at_ms: Option<i64>,
+    },
+    /// It is this delta, which was added to the value and is older.
+    LateDelta(SeriesValue),
     Native(NativePoint),
 }
 
@@ -186,8 +221,22 @@ pub(crate) fn record_point(
             series.recorded.record(&named, &series.value, time_ms, sink);
             (&series.recorded, Some(&series.value))
         }
-        Taken::Late(late) => {
+        Taken::AfterGap(before) => {
+            series.recorded.record(&named, before, times.interval().start_ms, sink);
+            series.recorded.record(&named, &series.value, time_ms, sink);
+            (&series.recorded, Some(&series.value))
+        }
+        Taken::LateDelta(step) => {
+            let total_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
+            series.recorded.record(&named, &series.value, total_ms, sink);
+            series.recorded.record_late_delta(&named, step, (times.interval(), total_ms), sink);
+            (&series.recorded, Some(step))
+        }
+        Taken::Late { value: late, zero_at_ms } => {
             let recorded = if form_of(late) == series.recorded.form { &mut series.recorded } else { &mut of_late };
+            if let Some(start_ms) = zero_at_ms.filter(|start_ms| *start_ms < time_ms) {
+                recorded.record(&named, &late.at_zero(), start_ms, sink);
+            }
             recorded.record(&named, late, time_ms, sink);
             (&*recorded, Some(late))
         }
@@ -259,7 +308,7 @@ impl SeriesName<'_> {
 }
 
 /// Identifies the buckets or quantiles of a value.
-fn form_of(value: &SeriesValue) -> u64 {
+pub(crate) fn form_of(value: &SeriesValue) -> u64 {
     let mut hash = Xxh3::new();
     match value {
         SeriesValue::Ended => {}

@@ -2,8 +2,8 @@
 
 use crate::bounds::{Bounds, BoundsTable};
 use crate::counted::Tally;
-use crate::history::{Recorded, Taken, millis};
-use crate::limits::{EXEMPLARS_MAX, FRESH};
+use crate::history::{Recorded, Taken, form_of, millis};
+use crate::limits::{EXEMPLARS_MAX, FRESH, START_JITTER_MS};
 use crate::native::{KeptExemplar, Native};
 use crate::numbers;
 use crate::starts::{Interval, StartWatch};
@@ -34,6 +34,8 @@ pub(crate) struct Series {
     pub(crate) born: Timestamp,
     /// Since when its total counts, in milliseconds; 0 when that is not known.
     pub(crate) since_ms: i64,
+    /// The time of its oldest sample, in milliseconds; `MIN` when that is not known.
+    pub(crate) oldest_ms: i64,
     /// What the starts of its cumulative points have done.
     pub(crate) starts: StartWatch,
     /// Its sender repeats the value regularly, so silence means that it has ended.
@@ -84,6 +86,13 @@ impl PointTimes {
         self.began().is_some_and(|start| start >= self.received.saturating_sub(FRESH))
     }
 
+    /// The start in milliseconds, if it is so shortly before the point that the total began at 0 there. The time of arrival
+    /// does not matter.
+    fn zero_at_ms(self) -> Option<i64> {
+        let Interval { start_ms, time_ms } = self.interval();
+        Some(start_ms).filter(|_| start_ms != 0 && u128::from(time_ms.abs_diff(start_ms)) <= FRESH.as_millis())
+    }
+
     /// The start of the point, when it has one.
     pub(crate) fn began(self) -> Option<Timestamp> {
         let nanos = if self.start < MICROSECONDS_BELOW { self.start.saturating_mul(1_000) } else { self.start };
@@ -99,7 +108,7 @@ impl PointTimes {
 }
 
 impl Series {
-    /// Applies a point. One that is older than the newest changes nothing here; its value is returned for the history.
+    /// Applies a point. A total that is older than the newest changes nothing here; its value is returned for the history.
     pub(crate) fn take(
         &mut self,
         kind: MetricKind,
@@ -107,23 +116,26 @@ impl Series {
         times: PointTimes,
         bounds: &mut BoundsTable,
     ) -> Taken {
-        let (before, born) = (self.newest_interval(), self.born);
-        self.seen = times.received;
+        let (before, oldest_ms) = (self.newest_interval(), self.oldest_ms);
+        (self.seen, self.oldest_ms) = (times.received, oldest_ms.min(times.interval().time_ms));
+        // Only what is counted begins at 0; a gauge had no value before its first.
+        let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
         if temporality_of(kind) == Temporality::Delta {
-            self.add(value, times, bounds);
-            return Taken::Newest { zero_at_ms: times.began().map(millis).filter(|_| self.born != born) };
+            return self.take_delta(value, times, Some(before).filter(|_| is_counted), bounds);
         }
         self.is_repeated = true;
         if times.time < self.time {
-            return Taken::Late(value_of(value, SeriesValue::Ended, bounds));
+            // A sender that moves its start does not begin at 0 there, and a 0 among other samples would be a reset.
+            let is_steady =
+                times.start == self.start || matches!(self.starts, StartWatch::Steady | StartWatch::Restarted);
+            let zero_at_ms = times.zero_at_ms().filter(|start_ms| is_counted && is_steady && *start_ms < oldest_ms);
+            return Taken::Late { value: value_of(value, SeriesValue::Ended, bounds), zero_at_ms };
         }
         let zero_at_ms = if self.value == SeriesValue::Ended {
             self.starts = StartWatch::Unknown;
             self.begin(times);
-            // Only what is counted begins at 0; a gauge had no value before its first.
-            let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
-            times.began().map(millis).filter(|_| is_counted && times.is_fresh() && self.born != born)
-        } else if matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_)) && value != PointValue::Missing {
+            times.zero_at_ms().filter(|_| is_counted)
+        } else if is_counted && value != PointValue::Missing {
             let has_fallen = self.has_fallen(&value);
             let restart_ms = self.starts.judge(before, times.interval(), has_fallen);
             // Scrapers may have seen the first total of a restart that is noticed one point late.
@@ -142,6 +154,29 @@ impl Series {
         (self.time, self.start) = (times.time, times.start);
         self.replace(value, bounds);
         Taken::Newest { zero_at_ms }
+    }
+
+    /// Adds a delta to the total. `before` is the newest point of a counter or a histogram.
+    fn take_delta(
+        &mut self,
+        value: PointValue,
+        times: PointTimes,
+        before: Option<Interval>,
+        bounds: &mut BoundsTable,
+    ) -> Taken {
+        let (point, born) = (times.interval(), self.born);
+        let before = before.filter(|_| self.value != SeriesValue::Ended);
+        let is_late = before.is_some_and(|before| point.time_ms < before.time_ms - START_JITTER_MS);
+        let has_gap =
+            before.is_some_and(|before| (before.time_ms + START_JITTER_MS..point.time_ms).contains(&point.start_ms));
+        let step = (is_late || has_gap).then(|| value_of(value.clone(), SeriesValue::Ended, bounds));
+        let taken = match step.filter(|step| form_of(step) == form_of(&self.value)) {
+            Some(step) if is_late => Some(Taken::LateDelta(step)),
+            Some(_) => Some(Taken::AfterGap(self.value.clone())),
+            None => None,
+        };
+        self.add(value, times, bounds);
+        taken.unwrap_or(Taken::Newest { zero_at_ms: times.began().map(millis).filter(|_| self.born != born) })
     }
 
     /// The start and the time of the newest point.

@@ -339,6 +339,7 @@ impl<'a> SnapshotReader<'a> {
             start,
             born,
             since_ms,
+            oldest_ms: i64::MIN,
             starts,
             is_repeated,
             tally,

@@ -394,6 +394,7 @@ impl Table {
             start: 0,
             born: none,
             since_ms: 0,
+            oldest_ms: i64::MAX,
             starts: StartWatch::Unknown,
             is_repeated: true,
             tally: None,

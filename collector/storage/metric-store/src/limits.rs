@@ -49,3 +49,6 @@ pub(crate) const TOTALS_APART_MS_MAX: i64 = 20_000;
 /// The value of a corrected counter depends on corrections after the range, which are read this far. Counts from before the range
 /// that arrived even later are missing from its value, but not from its rate.
 pub(crate) const CORRECTIONS_AHEAD_MS: i64 = 86_400_000;
+/// A total with late deltas is read this far before the range, for its last value there. Without one, the first increase in the
+/// range may be missing.
+pub(crate) const TOTAL_BEHIND_MS: i64 = 3_600_000;

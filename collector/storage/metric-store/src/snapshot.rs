@@ -7,6 +7,7 @@
 
 mod corrections;
 mod labels;
+mod late_deltas;
 mod read;
 mod series_table;
 
@@ -56,7 +57,7 @@ pub(crate) struct Sources {
 }
 
 /// The name of a metric, and a time in milliseconds.
-type MetricAfter = (Box<str>, i64);
+type MetricAfter = (Box<str>, (i64, i64));
 type SourcesByLabels = HashMap<LabelSet, Sources>;
 
 /// Takes the number of a head, a slot's place in it, the slot, and its samples.

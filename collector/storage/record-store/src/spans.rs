@@ -50,6 +50,7 @@ pub(crate) fn layout() -> Layout {
     )
     .with_severity(SEVERITY)
     .with_duration(DURATION)
+    .with_whole_traces(TRACE_ID)
     .grouped_by_shape()
     .summarized(crate::traffic::SUMMARIES)
 }

@@ -72,7 +72,8 @@ pub struct ShownRule<'a> {
     pub group: Cow<'a, str>,
     /// Its `expr` or its `search`.
     pub query: Cow<'a, str>,
-    #[schemars(extend("enum" = ["metrics", "logs", "spans"]))]
+    /// `metrics` for PromQL, `logql` for LogQL, and otherwise the records of the search.
+    #[schemars(extend("enum" = ["metrics", "logql", "logs", "spans"]))]
     pub signal: Cow<'static, str>,
     /// The window of a search rule.
     pub window_seconds: Option<f64>,

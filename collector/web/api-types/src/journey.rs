@@ -8,6 +8,9 @@ use service::json::Time;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Journey {
+    /// More traces are linked than are shown.
+    #[serde(default)]
+    pub has_more: bool,
     pub traces: Vec<JourneyTrace>,
 }
 
@@ -19,6 +22,9 @@ pub struct JourneyTrace {
     #[serde(flatten)]
     pub cut_short: Completeness,
     pub duration_nano: i64,
+    /// The trace has more spans or log records than the steps account for.
+    #[serde(default)]
+    pub has_more: bool,
     pub relation: Relation,
     pub steps: Vec<JourneyStep>,
     /// When its first step started.

@@ -12,6 +12,9 @@ use std::borrow::Cow;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Traces<'a> {
+    /// More traces match than the limit allows.
+    #[serde(default)]
+    pub has_more: bool,
     pub traces: Vec<TraceSummary<'a>>,
     #[serde(flatten)]
     pub effort: Effort,

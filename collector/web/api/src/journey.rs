@@ -54,19 +54,24 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
         filter: linking,
         range: TimeRange { start: moment(first), end: moment(last).saturating_add(AFTER) },
         order: TracesOrder::Newest,
-        limit: LINKED_TRACES_MAX,
+        // The trace itself may be among them.
+        limit: LINKED_TRACES_MAX + 2,
     };
-    let after = executor::traces(&spans, &request, guard)?.traces.into_iter().map(|trace| trace.trace_id);
+    let linking = executor::traces(&spans, &request, guard)?;
+    let after = linking.traces.iter().map(|trace| trace.trace_id);
     let after: BTreeSet<TraceId> = after.filter(|id| *id != trace_id && !before.contains(id)).collect();
+    let has_more = before.len().max(after.len()) > LINKED_TRACES_MAX
+        || linking.traces.len() == request.limit
+        || linking.cut_short.is_some();
     let mut shown = Vec::new();
-    for id in before {
+    for id in before.into_iter().take(LINKED_TRACES_MAX) {
         shown.extend(one(&spans, &logs, id, Relation::Before, ctx.lacks(), guard)?);
     }
     shown.extend(one(&spans, &logs, trace_id, Relation::Asked, ctx.lacks(), guard)?);
-    for id in after {
+    for id in after.into_iter().take(LINKED_TRACES_MAX) {
         shown.extend(one(&spans, &logs, id, Relation::After, ctx.lacks(), guard)?);
     }
-    ctx.json(&Journey { traces: shown })
+    ctx.json(&Journey { has_more, traces: shown })
 }
 
 /// How far past the end of a trace to search for traces that link to it.
@@ -84,7 +89,7 @@ fn linked_to(spans: &[Record], own: TraceId) -> BTreeSet<TraceId> {
             _ => None,
         }
     };
-    lists.flatten().filter_map(id).filter(|id| *id != own).take(LINKED_TRACES_MAX).collect()
+    lists.flatten().filter_map(id).filter(|id| *id != own).collect()
 }
 
 fn one(
@@ -106,6 +111,7 @@ fn one(
         clock_skews: clock_skews(&spans.clock_skews),
         cut_short: lacks.near(&spans.records).with(spans.cut_short.into_iter().chain(logs.cut_short).min()),
         duration_nano: whole,
+        has_more: spans.has_more || logs.has_more,
         relation,
         steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),
         time: Time::of(start),

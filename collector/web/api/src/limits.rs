@@ -38,8 +38,8 @@ pub(crate) const CONTEXT_DEFAULT: usize = 10;
 /// Maximum number of context records on each side.
 pub(crate) const CONTEXT_MAX: usize = 1_000;
 
-/// Traces that are followed from one to another, in each direction.
-pub(crate) const LINKED_TRACES_MAX: usize = 5;
+/// Traces that are followed from one to another, in each direction. The response says that there are more.
+pub(crate) const LINKED_TRACES_MAX: usize = 10;
 /// Most log records that are shown with a trace.
 pub(crate) const TRACE_LOGS_MAX: usize = 5_000;
 

@@ -86,9 +86,12 @@ fn search(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedRespon
         Some(_) => return Err(ApiError::parameter("order", "order must be newest or slowest")),
     };
     let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
-    let response = executor::traces(&ctx.snapshot(), &TracesRequest { filter, range, order, limit }, ctx.guard)?;
-    let traces = response.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
+    let request = TracesRequest { filter, range, order, limit: limit + 1 };
+    let response = executor::traces(&ctx.snapshot(), &request, ctx.guard)?;
+    let traces =
+        response.traces.iter().take(limit).map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
     ctx.json(&Traces {
+        has_more: response.traces.len() > limit,
         traces: traces.collect(),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })

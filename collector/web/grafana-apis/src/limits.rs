@@ -37,3 +37,7 @@ pub(crate) const EXEMPLARS_MAX: usize = 20_000;
 pub(crate) const DELETE_EXAMPLES_MAX: usize = 10;
 /// `clean_tombstones` waits this long. The removal continues after it has answered.
 pub(crate) const REMOVAL_WAIT: Duration = Duration::from_secs(120);
+/// About the points of a TraceQL series whose request names no step.
+pub(crate) const TEMPO_STEPS_DEFAULT: u32 = 240;
+/// Most points of a TraceQL series; a shorter step is refused.
+pub(crate) const TEMPO_STEPS_MAX: u32 = 11_000;

@@ -10,7 +10,7 @@
 mod detected;
 mod listings;
 mod metrics;
-mod params;
+pub(crate) mod params;
 mod patterns;
 mod selection;
 mod streams;

@@ -1,8 +1,9 @@
 //! Tempo's API under `/tempo`, as far as Grafana's Explore and its links need it. Jaeger's API has some of the same
 //! paths, hence the prefix. Its times are seconds, and unknown parameters are ignored.
 //!
-//! [`trace`] returns one trace, [`search`] finds traces, and [`tags`] lists the names and values of attributes.
+//! [`trace`] returns one trace, [`search`] finds traces, [`metrics`] makes series of spans, and [`tags`] lists the names and values of attributes.
 
+mod metrics;
 mod search;
 mod tags;
 mod trace;
@@ -43,6 +44,13 @@ struct Progress {
     total_jobs: u32,
 }
 
+impl Progress {
+    /// A list that ends at its limit has an unfinished job, as in Tempo.
+    fn cut_if(self, is_cut: bool) -> Progress {
+        Progress { total_jobs: self.total_jobs + u32::from(is_cut), ..self }
+    }
+}
+
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/tempo/api/echo", "Tempo: tests the connection").named("tempo", "ping_tempo");
     routes.add(operation.text(200, "text/plain", "`echo`"), async |_: Access| "echo");
@@ -52,16 +60,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         Json(BuildInfo { version: TEMPO_VERSION, branch: "outrigger", revision: env!("CARGO_PKG_VERSION") })
     };
     routes.add(operation.json::<BuildInfo>(200, "The version."), info);
-    for (path, id) in [
-        ("/tempo/api/metrics/query", "query_tempo_metrics"),
-        ("/tempo/api/metrics/query_range", "query_tempo_metrics_range"),
-    ] {
-        let operation =
-            Operation::get(path, "Tempo: TraceQL metrics (not supported; the error suggests an alternative)");
-        routes.add(operation.named("tempo", id).errors(&[400]), async |_: Access| {
-            ApiError::parameter("q", traceql::unsupported(0..0, "metrics").message)
-        });
-    }
+    metrics::declare(routes);
     trace::declare(routes);
     search::declare(routes);
     tags::declare(routes);

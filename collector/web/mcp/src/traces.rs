@@ -205,7 +205,13 @@ pub(crate) fn journey_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 
 pub(crate) fn journey(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let mut report = Report::new(link_to_trace(call), "`trace` shows what failed or took longest in each trace");
-    let Journey { traces } = from_slice(&bodies[0])?;
+    let Journey { has_more, traces } = from_slice(&bodies[0])?;
+    if has_more {
+        report.leave_out("more traces are linked than are shown".to_owned());
+    }
+    if traces.iter().any(|trace| trace.has_more) {
+        report.leave_out("a trace is too large to summarise in full".to_owned());
+    }
     let mut steps = Vec::new();
     for (index, trace) in traces.iter().enumerate() {
         trace.cut_short.reason().into_iter().for_each(|reason| report.leave_out(incomplete(reason)));

@@ -1,7 +1,6 @@
 //! The bodies of messages to Alertmanagers and webhooks.
 
-use super::group_of;
-use crate::tenant_label::TENANT_LABEL;
+use super::route::Route;
 use rules::{Alert, AlertState};
 use serde_json::{Value, json};
 use service::json::{Labels, Time, labels_of};
@@ -28,8 +27,8 @@ pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url
     alerts.iter().map(one).collect()
 }
 
-/// Builds the body that Alertmanager itself sends to a webhook, version 4, with `group_by: [alertname, outrigger_tenant]`.
-pub(super) fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
+/// Builds the body that Alertmanager itself sends to a webhook, version 4, for the alerts of one group.
+pub(super) fn for_webhook(alerts: &[Alert], route: &Route, external_url: &str) -> Value {
     let one = |alert: &Alert| {
         let (status, end) = match alert.state {
             AlertState::Resolved { at_ms } => ("resolved", json!(Time::of_unix_ms(at_ms))),
@@ -42,9 +41,8 @@ pub(super) fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
         })
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
-    let (tenant, name) = alerts.first().map(|alert| group_of(&alert.labels)).unwrap_or_default();
-    let mut group = Labels::from([("alertname".into(), name.into())]);
-    group.extend((!tenant.is_empty()).then(|| (TENANT_LABEL.into(), tenant.into())));
+    let group = alerts.first().map(|alert| route.group_of(&alert.labels)).unwrap_or_default();
+    let group = labels_of(group.iter());
     let key: Vec<String> = group.iter().map(|(label, value)| format!("{label}={value:?}")).collect();
     let common = |pairs_of: fn(&Alert) -> Labels<'_>| {
         let shared = alerts.iter().map(pairs_of).reduce(|mut shared, pairs| {

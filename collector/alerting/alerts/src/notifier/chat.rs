@@ -1,21 +1,12 @@
-//! Chat receivers: which alerts they get, and the body of a message.
-//!
-//! Always true: a chat hears of an alert when it fires, when it ends, and after each `repeat_interval` in between. What
-//! it has heard is kept in memory, so it hears it once more after a restart.
+//! Chat receivers, and the body of their messages.
 
-use super::AlertBatch;
 use super::formats::ChatFormat;
-use crate::silences::millis;
-use model::LabelSet;
+use super::route::Route;
 use rules::{Alert, AlertState, Notification, Template};
 use service::secret::Secret;
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 /// Alerts that a template gets. If its result is too long, it gets fewer.
 const TEMPLATE_ALERTS_MAX: usize = 100;
-/// Alerts that are remembered for each chat. It hears of further ones each time that they are resent.
-const HEARD_MAX: usize = 100_000;
 
 /// A chat, or another receiver whose body is a template.
 #[derive(Debug, Clone)]
@@ -24,18 +15,8 @@ pub struct Chat {
     pub url: Secret<String>,
     /// How a message is written.
     pub body: ChatBody,
-    /// It gets only alerts that have these labels.
-    pub labels: LabelSet,
-    /// After this time it is reminded of an alert that still fires.
-    pub repeat_interval: Duration,
-    /// Whether it is told about the end of an alert.
-    pub send_resolved: bool,
-}
-
-impl Chat {
-    pub(super) fn takes(&self, labels: &LabelSet) -> bool {
-        self.labels.iter().all(|(name, value)| labels.get(name) == &**value)
-    }
+    /// Which alerts it gets. The formats expect groups of one name.
+    pub route: Route,
 }
 
 /// How the body of a message is made.
@@ -55,69 +36,6 @@ pub enum ChatBody {
         /// The header `Content-Type`.
         content_type: String,
     },
-}
-
-/// What a chat has been told, or is about to be.
-#[derive(Default)]
-pub(super) struct Notified(BTreeMap<AlertKey, NotifiedAlert>);
-
-/// The labels of an alert, and when it fired. Two rules may have alerts with the same labels at once.
-type AlertKey = (LabelSet, Option<i64>);
-
-struct NotifiedAlert {
-    state: AlertState,
-    sent_ms: i64,
-    /// Unless the rules resend it before.
-    forget_ms: i64,
-}
-
-impl Notified {
-    /// The alerts that are news to this chat, and the firing ones of the same names.
-    pub(super) fn select<'a>(&mut self, chat: &Chat, news: &'a AlertBatch) -> Vec<&'a Alert> {
-        let now_ms = news.alerts.iter().map(Alert::sent_ms).max().unwrap_or(i64::MIN);
-        self.0.retain(|_, notified| notified.forget_ms > now_ms);
-        let is_wanted =
-            |alert: &&Alert| chat.takes(&alert.labels) && (chat.send_resolved || alert.state == AlertState::Firing);
-        let wanted = || news.alerts.iter().filter(is_wanted);
-        wanted().for_each(|alert| self.prolong(alert, news));
-        let is_new = |alert: &Alert| match self.0.get(&key_of(alert)) {
-            Some(notified) if notified.state == alert.state => {
-                alert.state == AlertState::Firing && now_ms - notified.sent_ms >= millis(chat.repeat_interval)
-            }
-            Some(_) | None => true,
-        };
-        let name_of = |alert: &'a Alert| alert.labels.get("alertname");
-        let names: BTreeSet<&str> = wanted().filter(|alert| is_new(alert)).map(name_of).collect();
-        let goes_along = |alert: &'a Alert| alert.state == AlertState::Firing && names.contains(name_of(alert));
-        wanted().filter(|alert| is_new(alert) || goes_along(alert)).collect()
-    }
-
-    /// Keeps remembering an alert that the rules have resent.
-    pub(super) fn prolong(&mut self, alert: &Alert, news: &AlertBatch) {
-        self.0.entry(key_of(alert)).and_modify(|notified| notified.forget_ms = forget_ms(alert, news));
-    }
-
-    /// Notes that an alert was taken from the queue without being sent.
-    pub(super) fn forget(&mut self, alert: &Alert) {
-        self.0.remove(&key_of(alert));
-    }
-
-    /// Notes that an alert was queued.
-    pub(super) fn note(&mut self, alert: &Alert, news: &AlertBatch) {
-        if self.0.len() < HEARD_MAX || self.0.contains_key(&key_of(alert)) {
-            let (state, sent_ms) = (alert.state, alert.sent_ms());
-            self.0.insert(key_of(alert), NotifiedAlert { state, sent_ms, forget_ms: forget_ms(alert, news) });
-        }
-    }
-}
-
-fn key_of(alert: &Alert) -> AlertKey {
-    (alert.labels.clone(), alert.fired_ms)
-}
-
-/// Rules resend an alert several times within its validity period. The hour allows for a slow evaluation.
-fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
-    alert.sent_ms().saturating_add(millis(news.validity + Duration::from_secs(3_600)))
 }
 
 impl ChatBody {

@@ -9,7 +9,7 @@ use serde::Serialize;
 #[derive(Serialize, JsonSchema)]
 pub struct Delivery {
     receiver: String,
-    /// `unsent` while the alert is pending or silenced, and after a restart until it is sent again.
+    /// `unsent` while the alert is pending or silenced, and after a restart until its rule is evaluated.
     #[schemars(extend("enum" = ["sent", "waiting", "failing", "refused", "unsent"]))]
     state: &'static str,
     /// Seconds since the receiver first accepted the alert. Reset by a restart.
@@ -32,7 +32,10 @@ pub struct ReceiverHealth {
 impl AlertReceivers {
     /// The receivers that take alerts with these labels.
     fn taking<'a>(&'a self, labels: &'a LabelSet) -> impl Iterator<Item = &'a Receiver> {
-        self.0.iter().map(|receiver| &**receiver).filter(|one| one.chat().is_none_or(|chat| chat.takes(labels)))
+        self.0
+            .iter()
+            .map(|receiver| &**receiver)
+            .filter(|one| one.unsent().router.as_ref().is_none_or(|router| router.route.takes(labels)))
     }
 
     /// Names the receivers that take alerts with these labels.

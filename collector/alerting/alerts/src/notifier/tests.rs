@@ -110,6 +110,20 @@ impl Webhook {
     }
 }
 
+fn notifier(webhooks: Vec<String>, news: mpsc::Receiver<AlertBatch>, silences: Arc<Silences>) -> Notifier {
+    let log = NotificationLog::new(Arc::new(testkit::faulty_disk::FaultyDisk::new(0)), std::path::Path::new("/"));
+    Notifier::new(&ReceiverSettings { webhooks, ..ReceiverSettings::default() }, log, news, silences)
+}
+
+/// The queue of a receiver with this route.
+pub(super) fn routed(route: Route) -> UnsentAlerts {
+    UnsentAlerts { router: Some(Router::new(route, Vec::new())), ..UnsentAlerts::default() }
+}
+
+fn next_body(unsent: &mut UnsentAlerts) -> Value {
+    for_webhook(&unsent.next_message(9, Instant::now()).unwrap(), &Route::default(), "")
+}
+
 /// Tells these webhooks of news, and ends when all have heard.
 fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> {
     std::thread::spawn(move || {
@@ -121,7 +135,7 @@ fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> 
             }
             drop(news);
             let silences = Arc::new(crate::silences::tests::empty());
-            Notifier::new(&[], &urls, &[], receiver, silences).run(Shutdown::new()).await;
+            notifier(urls, receiver, silences).run(Shutdown::new()).await;
         });
     })
 }
@@ -130,13 +144,13 @@ fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> 
 fn a_message_to_a_webhook_holds_one_group_and_says_what_its_alerts_share() {
     let mut news = news(&["cart", "stock", "other"]);
     news.alerts[1].labels = LabelSet::new(vec![("alertname".into(), "Slow".into())]);
-    let mut unsent = UnsentAlerts::default();
-    unsent.add(&news, None);
-    let message = for_webhook(&unsent.next_group(9), "");
+    let mut unsent = routed(Route::default());
+    unsent.add(&news, Instant::now());
+    let message = next_body(&mut unsent);
     assert_eq!(message["groupKey"], "{}:{alertname=\"Down\"}");
     assert_eq!([&message["groupLabels"], &message["commonLabels"]], [&json!({ "alertname": "Down" }); 2]);
     assert_eq!(message["alerts"].as_array().unwrap().len(), 2);
-    assert_eq!(for_webhook(&unsent.next_group(9), "")["groupLabels"]["alertname"], "Slow");
+    assert_eq!(next_body(&mut unsent)["groupLabels"]["alertname"], "Slow");
 }
 
 #[test]
@@ -210,7 +224,7 @@ fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
     hook.is_well.store(false, Ordering::Release);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let (sent, receiver) = mpsc::channel(1);
-        let sender = Notifier::new(&[], std::slice::from_ref(&hook.url), &[], receiver, silences.clone());
+        let sender = notifier(vec![hook.url.clone()], receiver, silences.clone());
         let receivers = sender.receivers();
         let silence = async {
             sent.send(news(&["cart", "stock"])).await.unwrap();
@@ -228,40 +242,19 @@ fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
 fn a_message_to_a_webhook_has_the_alerts_of_one_tenant() {
     let mut news = news(&["cart", "stock"]);
     news.alerts[1].labels = crate::silences::tests::labels("alertname=Down outrigger_tenant=bank");
-    let mut unsent = UnsentAlerts::default();
-    unsent.add(&news, None);
-    let keys = [(); 2].map(|()| for_webhook(&unsent.next_group(9), "")["groupKey"].take());
+    let mut unsent = routed(Route::default());
+    unsent.add(&news, Instant::now());
+    let keys = [(); 2].map(|()| next_body(&mut unsent)["groupKey"].take());
     assert_eq!(keys, ["{}:{alertname=\"Down\", outrigger_tenant=\"bank\"}", "{}:{alertname=\"Down\"}"]);
 }
 
 #[test]
 fn a_tenant_with_many_alerts_delays_another_by_one_message() {
-    let mut unsent = UnsentAlerts::default();
+    let mut unsent = routed(Route::default());
     for (tenant, name) in [("bank", "b1"), ("bank", "b2"), ("bank", "b3"), ("shop", "s1"), ("shop", "s2")] {
         let labels = crate::silences::tests::labels(&format!("alertname={name} outrigger_tenant={tenant}"));
         unsent.alerts.insert(labels.clone(), Alert::sample(labels));
     }
-    let names = [(); 6].map(|()| unsent.next_group(9)[0].labels.get("alertname").to_owned());
+    let names = [(); 6].map(|()| unsent.next_message(9, Instant::now()).unwrap()[0].labels.get("alertname").to_owned());
     assert_eq!(names, ["b1", "s1", "b2", "s2", "b3", "s1"]);
-}
-
-#[test]
-fn after_a_silence_a_chat_hears_of_an_alert_unless_it_had_heard_of_it_before() {
-    let body = ChatBody::Ready { format: ChatFormat::Slack, chat_id: String::new() };
-    let (url, repeat_interval) = (service::secret::Secret::new(String::new()), Duration::from_secs(4 * 3_600));
-    let chat = Chat { url, body, labels: LabelSet::default(), repeat_interval, send_resolved: true };
-    for was_delivered in [true, false] {
-        let (mut group, mut unsent) = (group(), UnsentAlerts::default());
-        unsent.add(&evaluated(&mut group, 1, &["cart"]), Some(&chat));
-        if was_delivered {
-            unsent.alerts.clear();
-        }
-        for minute in 2..120 {
-            let news = evaluated(&mut group, minute, &["cart"]);
-            unsent.withhold(&news.alerts, &news);
-            assert!(unsent.alerts.is_empty());
-        }
-        unsent.add(&evaluated(&mut group, 120, &["cart"]), Some(&chat));
-        assert_eq!(unsent.alerts.is_empty(), was_delivered);
-    }
 }

@@ -9,7 +9,7 @@ use crate::alert::millis;
 use crate::file::RuleFile;
 use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
 use crate::rule::{RuleKind, RuleQuery};
-use crate::search::{Search, Table};
+use crate::search::{KnownGroups, Search, Table};
 use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
 use parking_lot::{Mutex, MutexGuard};
@@ -59,6 +59,13 @@ impl<'a> BacktestSource<'a> {
     pub(super) fn series(&mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
         let query = match query {
             RuleQuery::Records(search) => return self.rows(search, steps),
+            RuleQuery::Logs(metric) => {
+                let series =
+                    self.archive.records().map_or(Ok(Vec::new()), |records| records.log_metric(metric, steps))?;
+                let bytes =
+                    |one: &Series| one.labels.iter().count() * LABEL_BYTES + one.samples.times_ms.len() * SAMPLE_BYTES;
+                return self.hold(series.iter().map(bytes).sum()).map(|()| series);
+            }
             RuleQuery::Metrics(query) => query,
         };
         self.levels += query.levels();
@@ -76,6 +83,7 @@ impl<'a> BacktestSource<'a> {
     }
 
     fn rows(&self, search: &Search, steps: Steps) -> Result<Vec<Series>, String> {
+        let Some(records) = self.archive.records() else { return Ok(Vec::new()) };
         let mut series = BTreeMap::<LabelSet, Samples>::new();
         let mut add = |table: &Table, time_ms: i64| {
             let (points, mut bytes) = (search.points(table, time_ms)?, 0);
@@ -90,13 +98,14 @@ impl<'a> BacktestSource<'a> {
         if let Some(first) = search.sliding_request(steps.first_ms) {
             let count = u32::try_from((steps.last_ms - steps.first_ms) / steps.step_ms + 1).unwrap_or(u32::MAX);
             let mut added = Ok(());
-            self.archive.slide(&first, Duration::from_millis(steps.step_ms.unsigned_abs()), count, &mut |table| {
+            records.slide(&first, Duration::from_millis(steps.step_ms.unsigned_abs()), count, &mut |table| {
                 added = times.next().map_or(Ok(()), |time_ms| add(table, time_ms));
                 added.is_ok()
             })?;
             added?;
-        } else if let Some(records) = self.archive.records() {
-            times.try_for_each(|time_ms| add(&records.search(&search.request(time_ms)?)?, time_ms))?;
+        } else {
+            let mut groups = KnownGroups::default();
+            times.try_for_each(|time_ms| add(&groups.search(search.request(time_ms)?, records)?, time_ms))?;
         }
         Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
     }

@@ -1,6 +1,7 @@
 use super::*;
 use crate::limits::BACKTEST_DEPTH_MAX;
 use crate::search::tests::table;
+use crate::search::{SearchRequest, Table};
 use crate::unit_test::store::{TestStore, Unwatched};
 use promql::notation::Item;
 use promql::{Alone, PromqlError, Query, QueryOutput, Settings};
@@ -28,6 +29,10 @@ impl Stored {
 }
 
 impl Querier for Stored {
+    fn records(&self) -> Option<&dyn crate::Records> {
+        Some(self)
+    }
+
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         self.series.lock().unwrap().ask(query, time_ms)
     }
@@ -41,6 +46,20 @@ impl Archive for Stored {
     fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String> {
         let source = self.series.lock().unwrap().copy_of_series();
         work(Engine { source: &source, watch: &Unwatched, workers: &Alone, settings: &Settings::default() })
+    }
+}
+
+impl crate::Records for Stored {
+    fn newest_sequences(&self, _: model::Signal) -> Option<crate::Sequences> {
+        None
+    }
+
+    fn search(&self, _: &SearchRequest) -> Result<Table, String> {
+        Ok(Table::default())
+    }
+
+    fn log_metric(&self, _: &crate::LogMetric, _: Steps) -> Result<Vec<Series>, String> {
+        Ok(Vec::new())
     }
 
     fn slide(

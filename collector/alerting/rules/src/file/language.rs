@@ -1,20 +1,19 @@
 //! Recognizes a query that is written in another language than its key takes, and says what to write.
 
-/// How a rule of Loki is written as a search.
-pub(super) const LOGQL_EXAMPLE: &str = "`sum by (service_name) (count_over_time({level=\"error\"} |= \"timeout\" [5m])) > 10` \
-    becomes `search: level:error timeout | stats count() as n by service | where n > 10` with `window: 5m`";
+/// Whether an `expr` that is invalid in both languages was meant as LogQL.
+pub(super) fn has_log_stages(text: &str) -> bool {
+    let outline = outline(text);
+    let has_pipe = outline.replace("||", "").contains('|');
+    has_selector(&outline) && (has_pipe || outline.contains("}!=\"") || outline.contains("}!~\""))
+}
 
-/// What to add to the error of an `expr` that is not PromQL; empty unless it looks like a search or like LogQL.
+/// What to add to the error of an `expr` that is not PromQL; empty unless it looks like a search.
 pub(super) fn hint_for_expr(text: &str) -> String {
     let outline = outline(text);
     let has_pipe = outline.replace("||", "").contains('|');
-    if has_selector(&outline) && (has_pipe || outline.contains("}!=\"") || outline.contains("}!~\"")) {
-        return format!(
-            "; this looks like LogQL, and `expr` takes PromQL. For log records use `search:`: {LOGQL_EXAMPLE}"
-        );
-    }
     if has_pipe || (outline.contains([':', '=']) && !outline.contains(['(', '{', '[']) && !outline.contains("==")) {
-        return "; `expr` takes PromQL. If this is a search of logs or spans, use `search:` instead".to_owned();
+        return "; `expr` takes PromQL or LogQL. If this is a search of logs or spans, use `search:` instead"
+            .to_owned();
     }
     String::new()
 }

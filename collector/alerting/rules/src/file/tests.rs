@@ -183,15 +183,15 @@ fn a_query_in_another_language_is_told_what_to_write() {
     let found = |query: &str| problems(&format!("groups:\n- name: g\n  rules:\n  - alert: A\n    {query}")).join("\n");
     for (query, expected) in [
         (
-            r#"expr: count_over_time({level="error"}[5m]) > 10"#,
+            r#"expr: increase({level="error"}[5m]) > 10"#,
             r#"warning: alert "A": a range selector without a metric name"#,
         ),
         ("expr: level>=error service:cart | stats count() as n", "use `search:` instead"),
         ("expr: level>=error service:cart", "use `search:` instead"),
-        (r#"expr: sum(rate({app="a"} |= "x" [5m])) > 1"#, "this looks like LogQL"),
-        (r#"expr: rate({app="a"} != "x" [5m]) > 1"#, "this looks like LogQL"),
-        (r#"search: '{app="a"} |= "x"'"#, "LogQL is not supported here; "),
-        (r#"search: sum(count_over_time( {app="a"}[5m])) > 1"#, "LogQL is not supported here; "),
+        (r#"expr: sum(rate({app="a"} | nothing [5m])) > 1"#, "LogQL: parse error at line 1, col 22"),
+        (r#"expr: '{app="a"} != "x"'"#, "count them with count_over_time"),
+        (r#"search: '{app="a"} |= "x"'"#, "belong in `expr`"),
+        (r#"search: sum(count_over_time( {app="a"}[5m])) > 1"#, "belong in `expr`"),
     ] {
         assert!(found(query).contains(expected), "{query}: {}", found(query));
     }
@@ -205,5 +205,23 @@ fn a_query_in_another_language_is_told_what_to_write() {
     }
     for query in [r#"expr: sum(up{job=~"a|b"}"#, "expr: up == 0 || down", "expr: up >"] {
         assert!(found(query).contains("expr: ") && !found(query).contains("search"), "{query}: {}", found(query));
+    }
+}
+
+#[test]
+fn an_expr_is_logql_if_it_counts_lines() {
+    for (expr, is_logql) in [
+        (r#"count_over_time({level="error"}[5m]) > 10"#, true),
+        (r#"sum(rate({app="a"} |= "x" [5m])) / sum(rate({app="a"}[5m])) > 0.05"#, true),
+        (r#"absent_over_time({app="a"}[5m])"#, true),
+        (r#"rate({__name__="requests"}[5m])"#, false),
+        (r#"rate({"http.requests"}[5m])"#, false),
+        (r#"rate(requests{app="a"}[5m])"#, false),
+        ("vector(1)", false),
+    ] {
+        let text = format!("namespace: shop\ngroups: [{{ name: g, rules: [{{ alert: A, expr: '{expr}' }}] }}]");
+        let file = RuleFile::parse("r.yml", &text, Duration::from_secs(60));
+        assert_eq!(file.problems, [], "{expr}");
+        assert_eq!(matches!(file.groups[0].rules[0].rule.query, Ok(RuleQuery::Logs(_))), is_logql, "{expr}");
     }
 }

@@ -5,7 +5,7 @@ use crate::alert::{Alert, AlertState, millis};
 use crate::group::{Group, History};
 use crate::limits::STATE_BYTES_MAX;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
-use crate::search::{Arrivals, Sequences};
+use crate::search::Sequences;
 use crate::template::Template;
 use basics::{ByteReader, StateFormat, StateLayout};
 use model::{CollectorId, LabelSet};
@@ -40,9 +40,9 @@ impl RuleSet {
                 out.push(u8::from(matches!(state.rule.kind, RuleKind::Record(_))));
                 out.extend(millis(group.interval).to_le_bytes());
                 put_pairs(&mut out, state.rule.labels.iter().map(|(name, template)| (&**name, template.text())));
-                put_count(&mut out, state.history.arrivals.0.len());
-                for (time_ms, sequences) in &state.history.arrivals.0 {
-                    out.extend(time_ms.to_le_bytes());
+                put_count(&mut out, state.history.evaluated.iter().len());
+                if let Some(sequences) = &state.history.evaluated {
+                    out.extend(NEVER.to_le_bytes());
                     put_count(&mut out, sequences.len());
                     for (collector, sequence) in sequences {
                         out.extend(collector.0.to_le_bytes());
@@ -127,10 +127,11 @@ fn group(reader: &mut ByteReader<'_>) -> Option<Group> {
         labels: pairs(reader)?.into_iter().map(|(name, text)| (name, Template::literal(&text))).collect(),
         kind,
     };
-    let arrivals = Arrivals((0..reader.u32()?).map(|_| reader.i64().zip(sequences(reader))).collect::<Option<_>>()?);
+    let mut arrivals: Vec<_> =
+        (0..reader.u32()?).map(|_| reader.i64().and(sequences(reader))).collect::<Option<_>>()?;
     let alerts = (0..reader.u32()?).map(|_| alert(reader).map(|alert| (alert.labels.clone(), alert)));
     let mut group = Group::new(group, file, interval, vec![rule]);
-    group.rules[0].history = History::restored(alerts.collect::<Option<_>>()?, arrivals);
+    group.rules[0].history = History::restored(alerts.collect::<Option<_>>()?, arrivals.pop());
     Some(group)
 }
 

@@ -1,15 +1,12 @@
 //! The values of a search over a range of time, for a chart.
 
-use super::{Records, Search, SearchRequest, Table};
+use super::{Records, Search, Table};
 use crate::alert::millis;
 use crate::limits::{BACKTEST_WINDOW_STEPS_MAX, CURVE_POINTS, CURVE_QUERIES};
 use model::LabelSet;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
-
-/// See [`crate::Archive::slide`].
-type Slide<'a> = dyn Fn(&SearchRequest, Duration, u32, &mut dyn FnMut(&Table) -> bool) -> Result<(), String> + 'a;
 
 /// What a search would have yielded at some times.
 #[derive(Debug, Default)]
@@ -28,7 +25,7 @@ impl Search {
     pub fn curves(
         &self,
         range: Range<i64>,
-        (records, slide): (&dyn Records, &Slide<'_>),
+        records: &dyn Records,
         is_wanted: &dyn Fn(&LabelSet) -> bool,
         lines_max: usize,
     ) -> Result<Curves, String> {
@@ -53,7 +50,7 @@ impl Search {
         };
         if let Some(first) = times_ms.first().and_then(|first_ms| self.sliding_request(*first_ms)) {
             let (count, mut added) = (u32::try_from(times_ms.len()).unwrap_or(u32::MAX), Ok(()));
-            slide(&first, Duration::from_millis(step_ms.unsigned_abs()), count, &mut |table| {
+            records.slide(&first, Duration::from_millis(step_ms.unsigned_abs()), count, &mut |table| {
                 added = add(table);
                 added.is_ok()
             })?;

@@ -10,7 +10,7 @@ pub(crate) fn table(text: &str) -> Table {
     let cell = |text: &str| TableCell { text: text.to_owned(), number: text.parse().ok() };
     let mut lines = text.lines().map(|line| line.split(','));
     let columns = lines.next().into_iter().flatten().map(Into::into).collect();
-    Table { columns, rows: lines.map(|cells| cells.map(cell).collect()).collect() }
+    Table { columns, rows: lines.map(|cells| cells.map(cell).collect()).collect(), groups: Vec::new() }
 }
 
 /// Counts its records, unless it has another answer.
@@ -19,6 +19,9 @@ struct Store {
     /// The times of the records, in the order of their arrival.
     times_ms: RefCell<Vec<i64>>,
     result: RefCell<Option<Result<Table, String>>>,
+    /// A lower count has no row, as after a `where`.
+    least: Cell<usize>,
+    requests: RefCell<Vec<SearchRequest>>,
     takes: Cell<Duration>,
     clock: Cell<Duration>,
     searches: Cell<usize>,
@@ -33,19 +36,46 @@ impl Records for Store {
     }
 
     fn search(&self, request: &SearchRequest) -> Result<Table, String> {
-        self.searches.set(self.searches.get() + 1);
-        self.clock.set(self.clock.get() + self.takes.get());
+        if let Arrivals::All = request.arrivals {
+            self.searches.set(self.searches.get() + 1);
+            self.clock.set(self.clock.get() + self.takes.get());
+            self.requests.borrow_mut().push(request.clone());
+        }
         let times = self.times_ms.borrow();
         let times = (1..).zip(times.iter().map(|time_ms| Timestamp::from_millis(*time_ms)));
-        let is_late = |sequence, time| {
-            time < request.range.start && request.late_after.as_ref().is_some_and(|after| sequence > after[&OWN])
+        let has_arrived = |sequence, time| match &request.arrivals {
+            Arrivals::All => true,
+            Arrivals::Late { after, before } => sequence > after[&OWN] && time < *before,
+            Arrivals::Punctual { after, before } => sequence <= after[&OWN] || time >= *before,
         };
-        let counted = times.filter(|(sequence, time)| request.range.contains(*time) || is_late(*sequence, *time));
+        let counted = times.filter(|(sequence, time)| request.range.contains(*time) && has_arrived(*sequence, *time));
         let counted = counted.map(|(_, time)| time);
-        self.result.borrow().clone().unwrap_or_else(|| match request.pipes.last() {
-            Some(Pipe::Limit(1)) => Ok(table(&format!("time\n{}", counted.min().unwrap()))),
-            _ => Ok(table(&format!("count\n{}", counted.count()))),
-        })
+        if let Arrivals::Late { .. } = request.arrivals {
+            let minutes: BTreeSet<i64> = counted.map(|time| time.0 / 1_000_000 / MINUTE * MINUTE).collect();
+            let rows: String = minutes.iter().rev().map(|ms| format!("\n{}", Timestamp::from_millis(*ms))).collect();
+            return Ok(table(&format!("time{rows}")));
+        }
+        let (count, least) = (counted.count(), self.least.get());
+        let counted = || Ok(if count < least { Table::default() } else { table(&format!("count\n{count}")) });
+        self.result.borrow().clone().unwrap_or_else(counted)
+    }
+
+    fn slide(
+        &self,
+        first: &SearchRequest,
+        step: Duration,
+        count: u32,
+        each: &mut dyn FnMut(&Table) -> bool,
+    ) -> Result<(), String> {
+        for shift in (0..count).map(|number| step * number) {
+            let [start, end] = [first.range.start, first.range.end].map(|time| time.saturating_add(shift));
+            each(&self.search(&SearchRequest { range: TimeRange { start, end }, ..first.clone() })?);
+        }
+        Ok(())
+    }
+
+    fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<Vec<Series>, String> {
+        panic!("these rules are searches")
     }
 }
 
@@ -131,11 +161,16 @@ fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value(
 }
 
 #[test]
-fn only_a_count_is_silent_at_zero() {
+fn a_count_of_zero_fires_only_if_a_where_asks_for_it() {
     for (search, result, values) in [
         ("'| stats min(stock) as low, count()'", "low,count()\n0,4", vec![0.0]),
         ("'| stats avg(took)'", "avg(took)\n ", vec![]),
         ("'| stats rate() as r | fields r as speed'", "speed\n0", vec![]),
+        ("'| stats count() as n | where n < 5'", "n\n0", vec![0.0]),
+        ("'| stats count() as n | where n=0 OR n > 100'", "n\n0", vec![0.0]),
+        ("'| stats count() as n, count(ok) as good | where good <= 2'", "n,good\n0,0", vec![0.0]),
+        ("'| stats count() by route | stats count() as routes | where routes < 3'", "routes\n0", vec![0.0]),
+        ("'| stats count(error) as bad, count() as n | where n > 100'", "bad,n\n0,101", vec![]),
         ("'| top 3 route'", "route,count\n/a,7", vec![7.0]),
         ("'| stats count() by route | fields route'", "route\n/a", vec![1.0]),
     ] {
@@ -169,14 +204,14 @@ fn a_late_record_fires_once_across_restarts_and_its_link_shows_it() {
     collector.arrives(20 * MINUTE);
     collector.restart();
     let link = collector.told(160).remove(0).link.unwrap();
-    assert!(link.contains("&start=1970-01-01T00:20:00Z&"), "{link}");
+    assert!(link.contains("&start=1970-01-01T00:19:00Z&"), "{link}");
     assert_eq!(collector.values(161..=163), [1.0, 0.0, 0.0]);
     collector.restart();
     assert_eq!(collector.values(164..=165), [0.0; 2]);
 }
 
 #[test]
-fn what_arrives_while_a_rule_is_invalid_is_not_counted_as_one_window() {
+fn what_arrives_while_a_rule_is_invalid_is_not_late() {
     let mut collector = Collector::with("search: error");
     collector.told(1);
     collector.rules.replace(vec![file("alert: Errors, search: '('")], &External::default());
@@ -186,13 +221,88 @@ fn what_arrives_while_a_rule_is_invalid_is_not_counted_as_one_window() {
     assert_eq!(collector.values(100..=100), [0.0]);
 }
 
+/// A rule for more than 10 records a minute, which has run once at minute 100.
+fn over_ten(more: &str) -> Collector {
+    let mut collector = Collector::with(&format!("search: error, window: 1m, {more}"));
+    collector.store.least.set(11);
+    collector.told(100);
+    collector
+}
+
 #[test]
-fn the_notes_of_arrivals_stay_few() {
-    let (mut arrivals, day) = (Arrivals::default(), Duration::from_secs(86_400));
-    let afters = (0..200_000)
-        .map(|second: u32| arrivals.note(i64::from(second) * 1_000, [(OWN, second.into())].into(), day, day / 86_400));
-    let counted = 199_999 - afters.last().flatten().unwrap()[&OWN];
-    assert!((85_000..=86_400).contains(&counted) && arrivals.0.len() < 70, "{counted} {}", arrivals.0.len());
+fn a_backlog_counts_in_the_windows_of_its_own_time() {
+    let mut collector = over_ten("");
+    (30..90).for_each(|minute| collector.arrives(minute * MINUTE));
+    assert_eq!(collector.values(101..=102), [0.0; 2]);
+    (0..15).for_each(|second| collector.arrives(40 * MINUTE + second * 1_000));
+    assert_eq!(collector.values(103..=104), [16.0, 0.0]);
+    // That minute has fired.
+    collector.arrives(40 * MINUTE);
+    assert_eq!(collector.values(105..=105), [0.0]);
+}
+
+#[test]
+fn late_records_complete_a_window_that_was_evaluated_without_them() {
+    let mut collector = over_ten("");
+    (0..6).for_each(|second| collector.arrives(100 * MINUTE + second * 1_000));
+    assert_eq!(collector.values(101..=101), [0.0]);
+    (54..60).for_each(|second| collector.arrives(100 * MINUTE + second * 1_000));
+    assert_eq!(collector.values(102..=103), [12.0, 0.0]);
+}
+
+#[test]
+fn for_is_measured_in_the_time_of_late_records() {
+    for (minutes, states) in [(3, vec![]), (4, vec!["firing"])] {
+        let mut collector = over_ten("for: 3m");
+        (0..minutes * 12).for_each(|number| collector.arrives(40 * MINUTE + number * 5_000));
+        assert_eq!(collector.told(101).iter().map(|alert| alert.state.name()).collect::<Vec<_>>(), states);
+    }
+}
+
+#[test]
+fn the_alert_of_a_sender_that_stays_behind_lasts_as_long_as_its_errors() {
+    let mut collector = over_ten("for: 1m");
+    let values = (101..=106).flat_map(|minute| {
+        (0..12).filter(|_| minute < 106).for_each(|number| collector.arrives((minute - 20) * MINUTE + number * 5_000));
+        collector.values(minute..=minute)
+    });
+    assert_eq!(values.collect::<Vec<_>>(), [0.0, 12.0, 12.0, 12.0, 12.0, 0.0]);
+}
+
+#[test]
+fn a_group_is_expected_until_its_retention_is_over() {
+    let search = "search: '| stats count() as n by service | where n < 5'";
+    let mut collector = Collector::with(&format!("{search}, window: 1m, group_retention: 3m"));
+    let answer = |groups: &[&str]| {
+        Some(Ok(Table { groups: groups.iter().map(|name| vec![(*name).into()]).collect(), ..Table::default() }))
+    };
+    collector.store.result.replace(answer(&["cart"]));
+    collector.told(100);
+    collector.store.result.replace(answer(&[]));
+    collector.values(101..=104);
+    let requests = collector.store.requests.borrow();
+    // The first request looks back for the groups of earlier runs.
+    assert_eq!(requests[0].range.start, Timestamp::from_millis(96 * MINUTE));
+    assert_eq!(requests.iter().map(|request| request.expected_groups.len()).collect::<Vec<_>>(), [0, 1, 1, 1, 1, 0]);
+}
+
+#[test]
+fn silent_groups_are_kept_only_where_a_zero_matters() {
+    for (kind, search, is_kept) in [
+        ("alert", "| stats count() as n by a | where n < 5", true),
+        ("alert", "| stats rate() as r by a | fields a, r as speed | where speed=0 a=x", true),
+        ("alert", "| stats count() as n by a | where n > 5", false),
+        ("alert", "| stats count() as n by a | where NOT n=0", false),
+        ("alert", "| stats count() as n, avg(t) as t by a | where n > 5 OR t < 1", false),
+        ("alert", "| stats count() by a | where a=x", false),
+        ("alert", "| stats count() by a | stats count() as n | where n < 3", false),
+        ("record", "| stats count() by a", true),
+        ("record", "| stats avg(t) by a", false),
+        ("record", "| top 3 a", false),
+    ] {
+        let file = file(&format!("{kind}: A, search: '{search}'"));
+        assert_eq!(!file.groups[0].rules[0].rule.search().unwrap().group_retention.is_zero(), is_kept, "{search}");
+    }
 }
 
 #[test]
@@ -285,7 +395,7 @@ fn errors_in_a_search_rule_say_what_to_do() {
         ("search: x, window: 0", "more than 0"),
         ("search: '| stats count() by 1m'", "set `window`"),
         ("search: '| stats count() by a.b, a_b'", "rename it with `as`"),
-        ("search: '| stats count() as n | where n < 5'", "warning: alert \"A\": a count of 0 raises no alert"),
+        ("search: x, group_retention: 1y", "at most 31d"),
     ] {
         let problems: Vec<String> =
             file(&format!("alert: A, {rule}")).problems.iter().map(ToString::to_string).collect();
@@ -299,12 +409,10 @@ fn the_sample_of_the_saved_state_opens() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats/alerts-3/state");
     let mut collector =
         Collector::with("search: error, for: 1m, labels: { team: cart }, annotations: { summary: late }");
-    collector.told(100);
-    collector.arrives(20 * MINUTE);
-    let told = (101..=102).flat_map(|minute| collector.told(minute)).collect::<Vec<_>>();
+    collector.arrives(102 * MINUTE);
     collector.saved = std::fs::read(path).unwrap();
     collector.restart();
     let restored = collector.told(103).remove(0);
     assert_eq!((restored.active_ms, restored.fired_ms, restored.value), (101 * MINUTE, Some(102 * MINUTE), 1.0));
-    assert_eq!((&restored.labels, restored.earliest_ms), (&told[0].labels, 20 * MINUTE));
+    assert_eq!((restored.labels.get("team"), restored.earliest_ms), ("cart", 20 * MINUTE));
 }

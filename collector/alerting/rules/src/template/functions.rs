@@ -75,7 +75,7 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         ("stripMarkup", [text]) => notification::strip_markup(text.as_text()?),
         ("trimSpace", [text]) => text.as_text()?.trim().to_owned(),
         ("safeHtml", [text]) => text.as_text()?.to_owned(),
-        ("title", [text]) => title(text.as_text()?),
+        ("title", [text]) => go_template::title(text.as_text()?),
         ("toUpper", [text]) => text.as_text()?.chars().map(|letter| single(letter, letter.to_uppercase())).collect(),
         ("toLower", [text]) => text.as_text()?.chars().map(|letter| single(letter, letter.to_lowercase())).collect(),
         ("stripPort", [text]) => host_and_port(text.as_text()?).0.to_owned(),
@@ -203,16 +203,6 @@ fn replaced(
 /// Go changes the case of a letter only if the result is one letter.
 fn single(letter: char, mut changed: impl ExactSizeIterator<Item = char>) -> char {
     if changed.len() == 1 { changed.next().unwrap_or(letter) } else { letter }
-}
-
-fn title(text: &str) -> String {
-    let mut is_start = true;
-    let change = |letter: char| {
-        let changed = if is_start { single(letter, letter.to_uppercase()) } else { letter };
-        is_start = letter.is_whitespace() || (letter.is_ascii() && !letter.is_ascii_alphanumeric() && letter != '_');
-        changed
-    };
-    text.chars().map(change).collect()
 }
 
 /// Splits `host:port` and `[address]:port`. Any other text is a host.

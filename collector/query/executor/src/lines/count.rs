@@ -6,7 +6,7 @@
 
 use super::label_columns::{LabelColumns, Selected};
 use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
-use super::{LineSteps, label_columns};
+use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
 use crate::pipeline::{self, View, all_fields_of_filter, place_in, touch_fields};
 use crate::rollups::{self, CountedGroups};
@@ -15,7 +15,7 @@ use crate::work::Work;
 use basics::{Reservation, TextHash};
 use engine::KeyPlace;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
-use logql::{Grouping, Keys, LabelKind, LabelSource, Plan, RangeFunction, stream_labels};
+use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, HashMap};
@@ -42,7 +42,7 @@ pub struct CountRequest<'a> {
 #[derive(Debug, Default)]
 pub struct CountResult {
     /// The series in the order of their labels, each with the number and the value of every window that has lines.
-    pub series: Vec<(LabelSet, Vec<(u32, f64)>)>,
+    pub series: Vec<logql::RangeSeries>,
     /// How many records were put to the filter.
     pub scanned: u64,
     /// Why some lines were not counted.
@@ -51,6 +51,53 @@ pub struct CountResult {
     pub work: Work,
     /// Held as long as the series are.
     _memory: Vec<Reservation>,
+}
+
+/// A range aggregation that has not been planned.
+#[derive(Debug, Clone, Copy)]
+pub struct RangeRequest<'a> {
+    /// The lines.
+    pub logs: &'a LogQuery,
+    /// Which labels tell series apart.
+    pub grouping: &'a Grouping,
+    /// The figure.
+    pub function: RangeFunction,
+    /// When.
+    pub windows: Windows,
+    /// Lines outside of this are not counted, even if a window holds them.
+    pub range: TimeRange,
+}
+
+impl<'a> RangeRequest<'a> {
+    /// A range aggregation of a metric query, evaluated at the ends of `steps`. Their length is ignored.
+    pub fn of(query: &'a logql::RangeQuery, steps: Windows) -> RangeRequest<'a> {
+        let first_end = basics::Timestamp(steps.first_end.0.saturating_sub(query.offset_nanos));
+        let (windows, range) = (Windows { first_end, length: query.range, ..steps }, TimeRange::ALL);
+        RangeRequest { logs: &query.logs, grouping: &query.grouping, function: query.function, windows, range }
+    }
+}
+
+/// Plans a range aggregation for the keys of a snapshot, and runs [`count_lines`].
+pub fn count_range(
+    snapshot: &Snapshot,
+    request: RangeRequest<'_>,
+    guard: &QueryGuard,
+) -> Result<CountResult, QueryError> {
+    let RangeRequest { logs, grouping, function, windows, range } = request;
+    let mut labels = logs.stored_labels();
+    if let Grouping::By(names) = grouping {
+        labels.extend(names.iter().map(|name| &**name));
+    }
+    let keys = match label_keys(snapshot, labels, windows.range(), guard) {
+        Ok(keys) if keys.has_too_many() => return Err(QueryError::TooManyKeys),
+        Ok(keys) => keys,
+        Err(stop) => return Ok(CountResult { cut_short: Some(stop.cut_short()?), ..CountResult::default() }),
+    };
+    let mut plan = logs.plan(&keys);
+    if matches!(function, RangeFunction::Count | RangeFunction::Rate) {
+        plan.keep_steps_for_counting(grouping);
+    }
+    count_lines(snapshot, &CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range }, guard)
 }
 
 /// Computes a range aggregation.
@@ -117,7 +164,7 @@ fn finish(
         if let RangeFunction::OfEach(statistic) = request.function {
             slide_samples(&mut samples, request.windows, |window, samples| {
                 guard.spend(WORK_PER_LINE * samples.len())?;
-                add(window, Figure::of(statistic_of(statistic, samples)))
+                add(window, Figure::of(statistic_of(statistic, samples, request.windows.bounds(window))))
             })?;
         } else {
             slide(&mut cells, add)?;

@@ -155,7 +155,10 @@ fn a_statistic_is_of_all_values_of_its_window() {
     ] {
         let samples =
             samples.map(|((time, _), value)| (model::RecordPosition::first_at(basics::Timestamp(time)), value));
-        assert!((windows::statistic_of(statistic, &samples) - want).abs() < 1e-12, "{statistic:?}");
+        assert!(
+            (windows::statistic_of(statistic, &samples, model::TimeRange::ALL) - want).abs() < 1e-12,
+            "{statistic:?}"
+        );
     }
 }
 

@@ -38,6 +38,17 @@ impl Windows {
         TimeRange { start: after_first.saturating_sub(self.length), end }
     }
 
+    /// The first window that holds a time.
+    pub(crate) fn holding(&self, time: Timestamp) -> Option<u32> {
+        self.cell(time.0).map(|(first, _)| first)
+    }
+
+    /// The start and the end of one window.
+    pub(super) fn bounds(&self, window: u32) -> TimeRange {
+        let end = self.first_end.saturating_add(self.step.saturating_mul(window));
+        TimeRange { start: end.saturating_sub(self.length), end }
+    }
+
     /// The cell of each record of a batch. Its times are read only if they are not all in one cell.
     pub(super) fn cells(self, batch: &engine::Batch) -> impl Fn(usize) -> Option<Cell> {
         let only = self.only_cell(batch.time_range());
@@ -154,9 +165,9 @@ pub(super) fn slide_samples<E>(
     Ok(())
 }
 
-/// Computes a statistic of one or more samples.
+/// Computes a statistic of the one or more samples of a window.
 #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
-pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample]) -> f64 {
+pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample], window: TimeRange) -> f64 {
     let (values, count) = (samples.iter().map(|(_, value)| *value), samples.len() as f64);
     match statistic {
         Statistic::First => samples[0].1,
@@ -165,7 +176,8 @@ pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample]) -> f64 {
             let mean = values.clone().sum::<f64>() / count;
             values.map(|value| (value - mean).powi(2)).sum::<f64>() / count
         }
-        Statistic::Deviation => statistic_of(Statistic::Variance, samples).sqrt(),
+        Statistic::Deviation => statistic_of(Statistic::Variance, samples, window).sqrt(),
+        Statistic::CounterRate => counter_rate(samples, window),
         Statistic::Quantile(share) => {
             let (mut values, rank): (Vec<f64>, _) = (values.collect(), share * (count - 1.0));
             let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
@@ -173,4 +185,21 @@ pub(super) fn statistic_of(statistic: Statistic, samples: &[Sample]) -> f64 {
             upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
         }
     }
+}
+
+/// The increase is extended to an end of the window if a sample is near it, and by half an interval otherwise. It is not
+/// extended to before the counter was 0.
+#[expect(clippy::cast_precision_loss, reason = "a count of samples")]
+fn counter_rate(samples: &[Sample], window: TimeRange) -> f64 {
+    let [(first, first_value), .., (last, _)] = *samples else { return 0.0 };
+    let step = |pair: &[Sample]| if pair[1].1 < pair[0].1 { pair[1].1 } else { pair[1].1 - pair[0].1 };
+    let (increase, sampled) = (samples.windows(2).map(step).sum::<f64>(), last.time.since(first.time).as_secs_f64());
+    if sampled == 0.0 || increase == 0.0 {
+        return increase / window.end.since(window.start).as_secs_f64();
+    }
+    let interval = sampled / (samples.len() - 1) as f64;
+    let [before, after] = [first.time.since(window.start), window.end.since(last.time)]
+        .map(|gap| Some(gap.as_secs_f64()).filter(|gap| *gap < 1.1 * interval).unwrap_or(interval / 2.0));
+    let before = if first_value >= 0.0 { before.min(sampled * first_value / increase) } else { before };
+    increase * (before + sampled + after) / sampled / window.end.since(window.start).as_secs_f64()
 }

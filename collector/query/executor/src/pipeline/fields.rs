@@ -118,7 +118,7 @@ pub(crate) fn leave_out(record: &mut Record, field: &Field) {
         },
         Field::ScopeName => change_stream(record, |stream| stream.scope_name = "".into()),
         Field::Service => change_stream(record, Stream::remove_service),
-        Field::Attribute(key) => {
+        Field::Attribute(key) | Field::Scoped(_, key) => {
             record.attributes.retain(|(name, _)| name != key);
             change_span(record, |span| span.added = span.added.without(key));
             if record.stream.attribute(key).is_some() {

@@ -3,10 +3,11 @@
 //! The records are counted into buckets whose width divides both the window and the step. The buckets of each window
 //! are added up, and the result goes through the pipes after the `stats`.
 //!
-//! Always true: each result equals that of [`super::pipeline`] over its window.
+//! Always true: each result equals that of [`super::rule_pipeline`] over its window.
 
 use super::gather::{self, Target};
 use super::groups::Groups;
+use super::rule::Arrivals;
 use super::stats::Buckets;
 use super::step::RowStep;
 use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, rows_of};
@@ -15,6 +16,7 @@ use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{GroupColumn, Pipe, StatGroup, TimeRange, TimeStep};
 use record_store::Snapshot;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A pipeline and the windows that it is asked for.
@@ -26,6 +28,10 @@ pub struct SlidingRequest {
     pub step: Duration,
     /// The number of windows.
     pub count: u32,
+    /// Which records count.
+    pub arrivals: Arrivals,
+    /// A group gets a row in each window that starts at most this long after its last record.
+    pub group_retention: Duration,
 }
 
 /// Passes the rows of each window to `each`, until that returns false. At most `rows_max + 1` rows are passed.
@@ -37,13 +43,14 @@ pub fn sliding(
     guard: &QueryGuard,
     each: &mut dyn FnMut(&PipelineRows) -> bool,
 ) -> Result<Option<CutShort>, QueryError> {
-    let SlidingRequest { first, step, count } = request;
+    let SlidingRequest { first, step, count, arrivals, group_retention } = request;
     let window_at = |number: u32| {
         let shift = step.saturating_mul(number);
         TimeRange { start: first.range.start.saturating_add(shift), end: first.range.end.saturating_add(shift) }
     };
     let behind = Plan::new(first)?.rest;
     let mut whole = first.clone();
+    whole.range.start = first.range.start.saturating_sub(*group_retention);
     whole.range.end = window_at(count.saturating_sub(1)).end;
     whole.pipes.truncate(first.pipes.len() + 1 - behind.len());
     let Some(Pipe::Stats { groups, .. }) = whole.pipes.last_mut().filter(|_| !behind.is_empty()) else {
@@ -53,24 +60,25 @@ pub fn sliding(
     groups.push(GroupColumn { by: StatGroup::TimeBucket(bucket_of(first.range, *step)), name: Some("".into()) });
 
     let mut plan = Plan::new(&whole)?;
-    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(whole.range), guard)?;
+    let (arrived, stop) = arrivals.conditions(snapshot, guard);
+    let mut scan = Scan::of_arrivals(snapshot, &plan.filter, Window::of(whole.range), arrived, guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, &whole, guard)?;
     let merged = gather::merge(targets, &mut progress, &scan.sources, guard);
-    if let Some(cut_short) = scan.cut_short(progress.stop)? {
+    if let Some(cut_short) = scan.cut_short(Stop::first([progress.stop, stop]))? {
         return Ok(Some(cut_short));
     }
-    let Some((Target::Groups(Groups::Stats(stats)), mut held)) = merged else { return Ok(Some(CutShort::Memory)) };
-    let buckets = match Buckets::of(*stats, guard, &mut held) {
+    let Some((Target::Groups(Groups::Stats(mut stats)), mut held)) = merged else { return Ok(Some(CutShort::Memory)) };
+    let buckets = match stats.merge_by_text(guard, &mut held).and_then(|()| Buckets::of(*stats, guard, &mut held)) {
         Ok(buckets) => buckets,
         Err(stop) => return stop.cut_short().map(Some),
     };
     // Mostly a `where` follows and leaves no rows. It is compiled once instead of once per window.
     let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
     let sources = &scan.sources;
-    let result = |range: TimeRange| -> Result<PipelineRows, Stop> {
+    let result = |range: TimeRange, expected: &[usize]| -> Result<PipelineRows, Stop> {
         guard.check()?;
         let (mut state, mut held) = (PipelineState::default(), Held::new(sources, guard)?);
-        state.become_table(buckets.table(range, guard, &mut held)?);
+        state.become_table(buckets.table(range, expected, guard, &mut held)?);
         for step in &steps {
             for mut row in std::mem::take(&mut state.rows) {
                 state.rows.extend(step.run_on_row(&mut row, guard, &mut held)?.then_some(row));
@@ -84,12 +92,19 @@ pub fn sliding(
         state.settle_columns(&mut held, guard)?;
         Ok(rows_of(state))
     };
-    let mut last = None;
+    // The start of the last bucket of each recent group, among the buckets before `noted`.
+    let (mut last, mut recent, mut noted) = (None, BTreeMap::new(), 0);
     for range in (0..*count).map(window_at) {
         let places = buckets.within(range);
+        if !group_retention.is_zero() {
+            recent.extend(buckets.groups(noted..places.start).map(|(start, group)| (group, start)));
+            recent.retain(|_, start| *start >= range.start.saturating_sub(*group_retention));
+            noted = places.start;
+        }
+        let places = (places, recent.keys().copied().take(first.rows_max / 2).collect::<Vec<_>>());
         let rows = match last.take().filter(|(known, _)| *known == places) {
             Some((_, rows)) => rows,
-            None => match result(range) {
+            None => match result(range, &places.1) {
                 Ok(rows) => rows,
                 Err(stop) => return stop.cut_short().map(Some),
             },

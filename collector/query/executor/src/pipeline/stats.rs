@@ -11,6 +11,7 @@ mod aggregate;
 mod exact_sum;
 mod figure;
 mod measured;
+mod texts;
 
 use super::best::Best;
 use super::cell::{Cell, CellRef, report_comparison};
@@ -253,14 +254,25 @@ impl Buckets {
         place(range.start)..place(range.end)
     }
 
-    /// The table that the stats without their buckets would make of this range.
-    pub(super) fn table(&self, range: TimeRange, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+    /// The start of each of these buckets, and the number of its group.
+    pub(super) fn groups(&self, places: Range<usize>) -> impl Iterator<Item = (Timestamp, usize)> {
+        self.counted[places].iter().map(|(start, group, _)| (*start, *group))
+    }
+
+    /// The table that the stats without their buckets would make of this range. The `expected` groups get a row even
+    /// without records.
+    pub(super) fn table(
+        &self,
+        range: TimeRange,
+        expected: &[usize],
+        guard: &QueryGuard,
+        held: &mut Held<'_>,
+    ) -> Result<super::Made, Stop> {
         let mut sums: Vec<Aggregate> = self.functions.iter().map(Aggregate::new).collect();
-        let mut numbers = BTreeMap::new();
-        if self.columns.len() == self.functions.len() {
-            numbers.insert(0, 0);
-            sums.iter_mut().for_each(|sum| sum.resize(1));
-        }
+        let expected = if self.columns.len() == self.functions.len() { &[0] } else { expected };
+        guard.spend(expected.len() * WORK_PER_VALUE)?;
+        let mut numbers: BTreeMap<usize, usize> = expected.iter().copied().zip(0..).collect();
+        sums.iter_mut().for_each(|sum| sum.resize(numbers.len()));
         for (_, group, figures) in &self.counted[self.within(range)] {
             let next = numbers.len();
             let number = *numbers.entry(*group).or_insert(next);

@@ -70,7 +70,9 @@ pub(crate) fn value(record: &Record, field: &Field) -> Option<Value> {
         Field::SpanId => record.span_id.map(|id| Value::Str(id.to_string().into())),
         Field::EventName => some(&record.event_name),
         Field::ScopeName => some(&record.stream.scope_name),
-        Field::Record(_) | Field::Attribute(_) | Field::BodyPath(_) => naive::shown_value(field, record),
+        Field::Record(_) | Field::Attribute(_) | Field::Scoped(..) | Field::BodyPath(_) => {
+            naive::shown_value(field, record)
+        }
     }
 }
 

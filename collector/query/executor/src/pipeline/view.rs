@@ -168,6 +168,7 @@ impl<'a> View<'a> {
         let mut values = self.values_of_base(field, guard)?;
         let is_of_lists = match field {
             Field::Attribute(key) => values.len() > 1 && !self.has_key(key),
+            Field::Scoped(..) => values.len() > 1,
             _ => false,
         };
         Ok(if is_of_lists { Some(Value::Array(values)) } else { (!values.is_empty()).then(|| values.swap_remove(0)) })
@@ -196,6 +197,7 @@ impl<'a> View<'a> {
             Base::Nothing => Vec::new(),
             Base::Stored(columns, row) => match field {
                 Field::Attribute(key) => stored_attribute(columns, row, key, guard)?,
+                Field::Scoped(scope, key) => stored_in_scope(columns, row, (*scope, key), guard)?,
                 Field::BodyPath(path) => stored_body_value(columns, row, path, guard)?.into_iter().collect(),
                 Field::Record(RecordField::Message) => {
                     guard.spend(columns.message_work(row))?;
@@ -323,7 +325,7 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
         }
         Field::Record(field) => own_value(*field, &Own::stored(columns, row)).into_iter().collect(),
         // Read by the caller that has the guard.
-        Field::Attribute(_) | Field::BodyPath(_) => Vec::new(),
+        Field::Attribute(_) | Field::Scoped(..) | Field::BodyPath(_) => Vec::new(),
     }
 }
 
@@ -366,10 +368,7 @@ fn stored_attribute(columns: RecordColumns<'_>, row: usize, key: &str, guard: &Q
         }
         Some(KeyPlace::Anywhere) | None => {}
     }
-    let mut values: Vec<Value> =
-        batch.attribute_columns(key).filter(|column| column.is_present(row)).map(|column| column.value(row)).collect();
-    let rest = batch.rest();
-    values.extend(rest.entries(row).filter(|entry| rest.key(*entry) == key).map(|entry| rest.value(entry)));
+    let mut values = own_values(batch, row, key);
     if !values.is_empty() {
         return Ok(values);
     }
@@ -382,6 +381,34 @@ fn stored_attribute(columns: RecordColumns<'_>, row: usize, key: &str, guard: &Q
         }
     }
     Ok(values)
+}
+
+/// The values of a record's own attributes with this key.
+fn own_values(batch: &engine::Batch, row: usize, key: &str) -> Vec<Value> {
+    let in_columns =
+        batch.attribute_columns(key).filter(|column| column.is_present(row)).map(|column| column.value(row));
+    let rest = batch.rest();
+    in_columns.chain(rest.entries(row).filter(|entry| rest.key(*entry) == key).map(|entry| rest.value(entry))).collect()
+}
+
+fn stored_in_scope(
+    columns: RecordColumns<'_>,
+    row: usize,
+    (scope, key): (model::AttributeScope, &str),
+    guard: &QueryGuard,
+) -> Result<Vec<Value>, Stop> {
+    match (scope, columns.batch().key_place(key)) {
+        (model::AttributeScope::Record, Some(KeyPlace::Column(_))) => stored_attribute(columns, row, key, guard),
+        (model::AttributeScope::Record, Some(KeyPlace::Anywhere) | None) => {
+            let values = own_values(columns.batch(), row, key);
+            if values.is_empty() && key.contains('.') {
+                own_values_at(columns.batch(), row, key, guard)
+            } else {
+                Ok(values)
+            }
+        }
+        _ => Ok(scope.in_stream(stream_of(columns, row), key).into_iter().cloned().collect()),
+    }
 }
 
 fn record_attribute(record: &Record, key: &str) -> Vec<Value> {
@@ -475,6 +502,7 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
         }
         Field::Record(field) => own_value(*field, &Own::of(record)).into_iter().collect(),
         Field::Attribute(key) => record_attribute(record, key),
+        Field::Scoped(scope, key) => scope.values(record, key).into_iter().cloned().collect(),
         Field::BodyPath(path) => {
             let mut plain = String::new();
             record.body.plain_text(&mut plain);
@@ -487,6 +515,7 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
 pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
     let batch = columns.batch();
     match field {
+        Field::Scoped(_, key) => touch(columns, &Field::Attribute(key.clone())),
         Field::Time => {
             batch.times();
         }

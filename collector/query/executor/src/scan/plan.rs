@@ -35,8 +35,19 @@ pub struct Window {
 pub(crate) struct Arrived {
     /// Only records of a higher sequence are inside.
     pub(crate) after: Sequences,
-    /// Records of a higher sequence are inside even if their time is before the range.
-    pub(crate) late_after: Sequences,
+    /// Records of a higher sequence are outside if their time is before this one.
+    pub(crate) without_late: Option<(Sequences, Timestamp)>,
+}
+
+impl Arrived {
+    /// Whether one of these sequences of a collector may be inside.
+    pub(crate) fn may_hold(&self, collector: CollectorId, sequences: &Range<u64>) -> bool {
+        may_exceed(&self.after, collector, sequences).unwrap_or(true)
+    }
+
+    pub(crate) fn has_conditions(&self) -> bool {
+        !self.after.is_empty() || self.without_late.is_some()
+    }
 }
 
 /// The slices that one worker has yet to read.
@@ -99,20 +110,6 @@ impl Window {
     pub fn overlapping(range: TimeRange) -> Window {
         let start = if range.is_empty() { range.start } else { Timestamp::MIN };
         Window { since: range.start, ..Window::of(TimeRange { start, ..range }) }
-    }
-
-    /// The window for these sequences of a collector: it has no start if some of them may be late. `None` when all of them
-    /// arrived too early.
-    pub(crate) fn for_sequences(
-        &self,
-        arrived: &Arrived,
-        collector: CollectorId,
-        sequences: Range<u64>,
-    ) -> Option<Window> {
-        let has_late = may_exceed(&arrived.late_after, collector, &sequences).unwrap_or(false);
-        let start = if has_late { Timestamp::MIN } else { self.range.start };
-        let window = Window { range: TimeRange { start, ..self.range }, ..*self };
-        may_exceed(&arrived.after, collector, &sequences).unwrap_or(true).then_some(window)
     }
 
     /// The range in which every record that began there is inside.
@@ -195,8 +192,8 @@ impl<'s> ReadPlan<'s> {
         slice_records: usize,
     ) -> ReadPlan<'s> {
         let in_memory = sources.in_memory().filter_map(|(source, batch)| {
-            let rows =
-                window.for_sequences(sources.arrived(), batch.collector(), batch.sequence_range())?.rows_of(batch);
+            let may_hold = sources.arrived().may_hold(batch.collector(), &batch.sequence_range());
+            let rows = may_hold.then(|| window.rows_of(batch))?;
             let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
             Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
         });
@@ -267,15 +264,16 @@ impl<'s> ReadPlan<'s> {
     /// The records of a slice that the query covers. Here, and nowhere else, deleted ones are left out.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> RowBitmap {
         let (arrived, collector) = (self.sources.arrived(), batch.collector());
-        let window = self.window.for_sequences(arrived, collector, batch.sequence_range()).unwrap_or(self.window);
-        let mut candidates = window.candidates(batch, rows.clone());
+        let mut candidates = self.window.candidates(batch, rows.clone());
         if let Some(after) = arrived.after.get(&collector).copied() {
             let sequences = &batch.sequences()[rows.clone()];
             candidates = candidates.retain(|row| sequences[row] > after);
         }
-        if let Some(after) = arrived.late_after.get(&collector).copied().filter(|_| window.range != self.window.range) {
+        if let Some((bounds, before)) = &arrived.without_late
+            && let Some(after) = bounds.get(&collector).copied()
+        {
             let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows.clone()]);
-            candidates = candidates.retain(|row| times[row] >= self.window.range.start.0 || sequences[row] > after);
+            candidates = candidates.retain(|row| times[row] >= before.0 || sequences[row] <= after);
         }
         let hidden = self.sources.hidden(collector);
         if !hidden.meets(batch.sequence_range()) {

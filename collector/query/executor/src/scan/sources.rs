@@ -139,9 +139,7 @@ impl Sources {
     /// noted.
     pub(crate) fn new(snapshot: &Snapshot, window: &Window, arrived: Arrived, guard: &QueryGuard) -> Sources {
         let may_hold = |collector, sequences, times, extent| {
-            window
-                .for_sequences(&arrived, collector, sequences)
-                .is_some_and(|window| window.may_hold_times(times, extent))
+            arrived.may_hold(collector, &sequences) && window.may_hold_times(times, extent)
         };
         let is_selected =
             |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());

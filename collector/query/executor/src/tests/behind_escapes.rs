@@ -52,6 +52,7 @@ fn a_word_behind_a_colour_code_is_found() {
         &["FATAL", "body.msg:FATAL", "\"FATAL bye\""],
         &["ATAL"],
     );
+    check(record("\x1b[32mlvl\x1b[0m=info \x1b[36muser\x1b[0m=anna"), &["body.user=anna", "anna"], &["body.user=info"]);
     check(record(r"\x1b[33mslow\x1b[0m query"), &["slow", "\"slow query\""], &["low"]);
 }
 

@@ -4,7 +4,7 @@ use super::fixture::{NOW, TENANT, exact, new_logs, range, record, request_of, te
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
 use engine::{Peer, RemoteFile, RemoteParts, SideFiles};
-use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep, TraceFilter};
+use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
@@ -290,9 +290,10 @@ proptest! {
 
         if !range.is_empty() {
             let is_late = |record: &&Record| record.position.time < range.start && is_new(record);
-            let count = fleet.matching(&Filter::All, range).len() + fleet.records.iter().filter(is_late).count();
-            let input = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range, rows_max: 1_000, now: NOW };
-            prop_assert_eq!(pipeline_with_late(&snapshot, &input, Some(&cursor), &unlimited_guard()).unwrap().matched, count as u64);
+            let count = fleet.records.len() - fleet.records.iter().filter(is_late).count();
+            let pipeline = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range: TimeRange::ALL, rows_max: 1_000, now: NOW };
+            let input = RuleRequest { pipeline, arrivals: Arrivals::WithoutLate(cursor.clone(), range.start), expected_groups: Vec::new(), groups_max: 0 };
+            prop_assert_eq!(rule_pipeline(&snapshot, &input, &unlimited_guard()).unwrap().pipeline.matched, count as u64);
         }
 
         let all = fleet.matching(&Filter::All, TimeRange::ALL);
@@ -349,7 +350,7 @@ proptest! {
             let whole = [1, 2, 3].map(|id| {
                 without_ids(&trace(snapshot, model::TraceId::new([id; 16]).unwrap(), 1_000, &guard).unwrap().records)
             });
-            let input = SpansetsRequest { filter: TraceFilter::Spans(filter), range, limit: 3, spans_max: 3 };
+            let input = SpansetsRequest { query: model::Spanset::matching(filter), range, limit: 3, spans_max: 3 };
             (listed, whole, without_ids(&spansets(snapshot, &input, &guard).unwrap().traces))
         };
         prop_assert_eq!(results(&fleet.snapshot()), results(&fleet.in_one_store()));

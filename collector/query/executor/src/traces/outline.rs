@@ -5,6 +5,7 @@
 //! Start at [`repair_ids`].
 
 use model::{CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
+use record_store::{RecordColumns, SpanView};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -22,6 +23,8 @@ pub(super) struct Outline {
     pub(super) is_error: bool,
     /// It matches the filter of a search.
     pub(super) is_match: bool,
+    /// Where its reader keeps more about it.
+    pub(super) place: u32,
     pub(super) stream: Arc<Stream>,
 }
 
@@ -41,8 +44,41 @@ impl Outline {
             kind: span.kind,
             is_error: span.status == SpanStatus::Error,
             is_match: false,
+            place: 0,
             stream: record.stream.clone(),
         })
+    }
+
+    /// Reads the columns of [`Outline::stored`], and the trace ids.
+    pub(super) fn touch(columns: RecordColumns<'_>) {
+        let batch = columns.batch();
+        batch.times();
+        batch.sequences();
+        batch.stream_indexes();
+        columns.trace_ids();
+        columns.span_ids();
+        if let Some(spans) = columns.spans() {
+            spans.durations();
+            spans.statuses();
+            spans.kinds();
+            spans.parent_span_ids();
+        }
+    }
+
+    pub(super) fn stored(columns: RecordColumns<'_>, spans: &SpanView<'_>, row: usize) -> Outline {
+        let batch = columns.batch();
+        Outline {
+            id: columns.span_id(row),
+            parent: spans.parent_span_id(row),
+            start: batch.times()[row],
+            duration: spans.durations()[row],
+            arrival: (batch.sequences()[row], batch.collector()),
+            kind: spans.kind(row),
+            is_error: spans.status(row) == SpanStatus::Error,
+            is_match: false,
+            place: 0,
+            stream: batch.streams()[batch.stream_indexes()[row] as usize].clone(),
+        }
     }
 
     /// True when it is the outline of this record.

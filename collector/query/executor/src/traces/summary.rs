@@ -2,11 +2,11 @@
 
 use super::clocks::{ClockSkew, Clocks};
 use super::outline::{Outline, repair_ids};
-use crate::limits::{ENTRY_BYTES, OUTLINES_MAX, SPANSET_SPANS_MAX};
+use crate::limits::{ENTRY_BYTES, OUTLINES_MAX};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
-use model::{Filter, Record, ServiceId, ServiceNames, SpanId, SpanStatus, TraceId};
+use model::{Filter, Record, ServiceId, ServiceNames, SpanId, TraceId};
 use record_store::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -61,15 +61,6 @@ pub struct ServiceShare {
     pub errors: u64,
 }
 
-/// A summary, with what a search by conditions on whole traces needs.
-pub(super) struct Summarized {
-    pub(super) summary: TraceSummary,
-    /// A bit for each further filter that some span matches.
-    pub(super) sets: u64,
-    /// Its first matches, by their time as sent.
-    pub(super) matches: Vec<Outline>,
-}
-
 /// The least span names its trace: one without a parent, then the earliest, then the longest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
@@ -104,7 +95,6 @@ pub(super) struct Draft {
     matched: u64,
     /// Each with its spans, and those that failed.
     services: Vec<(ServiceId, u64, u64)>,
-    sets: u64,
     /// All of its spans, unless they are too many.
     outlines: Vec<Outline>,
 }
@@ -138,7 +128,6 @@ impl Draft {
         self.spans += other.spans;
         self.errors += other.errors;
         self.matched += other.matched;
-        self.sets |= other.sets;
         self.outlines.extend(other.outlines);
         other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
         if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
@@ -164,11 +153,10 @@ impl Draft {
         clocks.skews(names)
     }
 
-    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<Summarized> {
-        let (mut spans, sets) = (std::mem::take(&mut self.outlines), self.sets);
+    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<TraceSummary> {
+        let mut spans = std::mem::take(&mut self.outlines);
         let has_all = spans.len() as u64 == self.spans;
         repair_ids(&mut spans);
-        let matches = spans.iter().filter(|span| span.is_match).take(SPANSET_SPANS_MAX).cloned().collect();
         let clock_skews = if has_all { self.recount(spans, names) } else { Vec::new() };
         let mut by_label: BTreeMap<Box<str>, (u64, u64)> = BTreeMap::new();
         for (service, spans, errors) in &self.services {
@@ -181,7 +169,7 @@ impl Draft {
         let (rank, service, span) = self.named_by?;
         let span = Some(RootSpan { service: names.label(&service), ..span });
         let (root, first) = if rank.has_parent { (None, span) } else { (span, None) };
-        let summary = TraceSummary {
+        Some(TraceSummary {
             trace_id,
             start: Timestamp(self.start?),
             end: Timestamp(self.end),
@@ -192,8 +180,7 @@ impl Draft {
             matched: self.matched,
             services,
             clock_skews,
-        };
-        Some(Summarized { summary, sets, matches })
+        })
     }
 }
 
@@ -215,14 +202,13 @@ impl TraceSummary {
             }
         }
         let names = draft.service_ids().collect();
-        draft.finish(trace_id, &names).map(|trace| trace.summary)
+        draft.finish(trace_id, &names)
     }
 }
 
 /// What one worker has gathered of the wanted traces.
 pub(super) struct Summaries {
     compiled: CompiledFilter,
-    sets: Vec<CompiledFilter>,
     drafts: Drafts,
     /// What was reserved for outlines.
     outline_bytes: u64,
@@ -241,10 +227,9 @@ const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
 const OUTLINE_BYTES: u64 = 3 * size_of::<Outline>() as u64;
 
 impl Summaries {
-    /// `matched` counts the spans that match `filter`. For each of `sets`, it is noted whether any span matches.
-    pub(super) fn new(filter: &Filter, sets: &[Filter]) -> Result<Summaries, QueryError> {
-        let sets = sets.iter().map(CompiledFilter::compile).collect::<Result<_, _>>()?;
-        Ok(Summaries { compiled: CompiledFilter::compile(filter)?, sets, drafts: HashMap::new(), outline_bytes: 0 })
+    /// `matched` counts the spans that match `filter`.
+    pub(super) fn new(filter: &Filter) -> Result<Summaries, QueryError> {
+        Ok(Summaries { compiled: CompiledFilter::compile(filter)?, drafts: HashMap::new(), outline_bytes: 0 })
     }
 }
 
@@ -256,7 +241,7 @@ impl Gathered {
     }
 
     /// The summaries of these traces, in their order. A service has one label in all of them.
-    pub(super) fn finish(mut self, trace_ids: impl Iterator<Item = [u8; 16]>) -> Vec<Summarized> {
+    pub(super) fn finish(mut self, trace_ids: impl Iterator<Item = [u8; 16]>) -> Vec<TraceSummary> {
         let names: ServiceNames = self.0.values().flat_map(Draft::service_ids).collect();
         trace_ids.filter_map(|id| self.0.remove(&id)?.finish(TraceId::new(id)?, &names)).collect()
     }
@@ -272,27 +257,14 @@ impl ParallelAccumulator for Summaries {
 
 impl Accumulator for Summaries {
     fn touch(&self, columns: RecordColumns<'_>) {
-        let batch = columns.batch();
-        batch.times();
-        batch.sequences();
-        batch.stream_indexes();
-        columns.trace_ids();
-        columns.span_ids();
+        Outline::touch(columns);
         columns.body();
-        if let Some(spans) = columns.spans() {
-            spans.durations();
-            spans.statuses();
-            spans.kinds();
-            spans.parent_span_ids();
-        }
     }
 
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let wanted = self.compiled.matches(matches.slice, matches.mask, guard)?;
-        let sets = self.sets.iter().map(|set| set.matches(matches.slice, matches.mask, guard));
-        let sets = sets.collect::<Result<Vec<_>, _>>()?;
         if matches.is_damaged() {
             return Ok(());
         }
@@ -318,19 +290,8 @@ impl Accumulator for Summaries {
                 held.take(3 * (ENTRY_BYTES + service_bytes as u64))?;
             }
             let start = batch.times()[row];
-            let span = Outline {
-                id: columns.span_id(row),
-                parent: spans.parent_span_id(row),
-                start,
-                duration: spans.durations()[row],
-                arrival: (batch.sequences()[row], batch.collector()),
-                kind: spans.kind(row),
-                is_error: spans.status(row) == SpanStatus::Error,
-                is_match: wanted.has(place),
-                stream: batch.streams()[stream as usize].clone(),
-            };
+            let span = Outline { is_match: wanted.has(place), ..Outline::stored(columns, &spans, row) };
             draft.add(&span, service);
-            draft.sets |= sets.iter().rfold(0, |bits, set| bits << 1 | u64::from(set.has(place)));
             let rank = Rank::of(&span);
             // Outlines leave most of the memory to the rest of the query.
             let has_room = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();

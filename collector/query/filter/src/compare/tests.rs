@@ -13,12 +13,12 @@ fn numbers_are_compared_whatever_their_type() {
         record_with(&[("code", Value::Array(vec![Value::Int(500)]))]),
         record_with(&[]),
     ];
-    check("code>404", &records, &[1, 2]);
-    check("code>=404", &records, &[0, 1, 2]);
+    check("code>404", &records, &[1, 2, 5]);
+    check("code>=404", &records, &[0, 1, 2, 5]);
     check("code<404.5", &records, &[0]);
     check("code<=404.5", &records, &[0, 1]);
     check("code:[404 TO 405}", &records, &[0, 1]);
-    check("NOT code>404", &records, &[0, 3, 4, 5, 6]);
+    check("NOT code>404", &records, &[0, 3, 4, 6]);
 }
 
 #[test]

@@ -264,11 +264,12 @@ fn an_expression_that_is_invalid_or_too_large_is_refused_however_it_came_here() 
     assert_eq!(ask(r"\w{900}"), Err(QueryError::RegexRefused));
     assert_eq!(ask(&"x".repeat(REGEX_BYTES_MAX + 1)), Err(QueryError::RegexRefused));
     assert_eq!(ask("x"), Ok(1));
-    let many = |count: usize| {
-        let one = Filter::Regex { target: TextTarget::Anywhere, regex: "x".into() };
+    let many = |count: usize, regex: &str| {
+        let one = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
         let request = request_of(Filter::Or(vec![one; count]));
         search(&snapshot_of(&[record("x")]), &request, &unlimited_guard()).map(|result| result.matched)
     };
-    assert_eq!(many(16), Ok(1));
-    assert_eq!(many(17), Err(QueryError::FilterTooLarge));
+    assert_eq!(many(16, "x+"), Ok(1));
+    assert_eq!(many(17, "x+"), Err(QueryError::FilterTooLarge));
+    assert_eq!((many(17, "x"), many(100_000, "x")), (Ok(1), Err(QueryError::FilterTooLarge)));
 }

@@ -1,4 +1,4 @@
-//! `| json` and `| json label="path"`.
+//! `| json`, `| json label="path"` and `| unpack`.
 //!
 //! Without arguments each string, number and bool becomes a label, named by its path with underscores. Arrays are left out.
 
@@ -16,8 +16,7 @@ pub(super) fn extract<E>(
     entry: &mut Entry<'_>,
     spend: Spend<'_, E>,
 ) -> Result<(), E> {
-    if line.len() > STRUCTURED_BODY_BYTES_MAX || members(line, &mut |_, _| {}).is_none() {
-        entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+    if !check_object(line, entry) {
         return Ok(());
     }
     if chosen.is_empty() {
@@ -30,6 +29,28 @@ pub(super) fn extract<E>(
         }
     }
     Ok(())
+}
+
+/// Takes apart what Promtail's stage `pack` wrote: returns the line in `_entry`, and makes labels of the other strings.
+/// An object without `_entry` stays as it is.
+pub(super) fn unpack(line: &str, entry: &mut Entry<'_>) -> Option<String> {
+    const LINE_KEY: &str = "_entry";
+    let packed = check_object(line, entry).then(|| json::string(inside(line, LINE_KEY)?))??;
+    members(line, &mut |key, value| {
+        if let Some(value) = json::string(value).filter(|_| key != LINE_KEY) {
+            entry.extract(&unescaped(key), &unescaped(value));
+        }
+    });
+    Some(unescaped(packed).into_owned())
+}
+
+/// Marks the entry unless the line is a JSON object.
+fn check_object(line: &str, entry: &mut Entry<'_>) -> bool {
+    let is_object = line.len() <= STRUCTURED_BODY_BYTES_MAX && members(line, &mut |_, _| {}).is_some();
+    if !is_object {
+        entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+    }
+    is_object
 }
 
 /// Recurses as deep as a valid object is nested, which its reader limits.

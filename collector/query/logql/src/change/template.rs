@@ -1,27 +1,45 @@
-//! The templates of `line_format` and `label_format`: Go's language with some of Loki's functions.
+//! The templates of `line_format` and `label_format`: Go's language with Loki's functions, which are in [`texts`],
+//! [`numbers`], [`times`] and [`regexes`].
 //!
 //! The dot is the map of labels. Only the labels that a template names are copied, unless it uses the whole map.
 
+mod numbers;
+mod regexes;
+mod texts;
+mod times;
+
 use crate::entry::Entry;
 use crate::limits::{ERROR_DETAILS_CHARS_MAX, LABEL_BYTES};
+use crate::parse::Re2;
 use go_template::{Dialect, Environment, Program, Settings, Value};
 use model::Spend;
+use regexes::Regexes;
 use std::borrow::Cow;
 use std::sync::Arc;
 
 #[rustfmt::skip]
-const LOKI: Dialect = Dialect {
+pub(crate) const LOKI: Dialect = Dialect {
     functions: &[
-        "__line__", "contains", "default", "eq", "hasPrefix", "hasSuffix", "lower", "ne", "ToLower", "ToUpper", "trim",
-        "trimPrefix", "TrimSpace", "trimSuffix", "trunc", "upper",
+        "__line__", "__timestamp__", "now",
+        "alignLeft", "alignRight", "b64dec", "b64enc", "contains", "default", "eq", "fromJson", "hasPrefix", "hasSuffix",
+        "indent", "lower", "ne", "nindent", "repeat", "replace", "Replace", "substr", "title", "ToLower", "ToUpper", "trim",
+        "Trim", "trimAll", "TrimLeft", "trimPrefix", "TrimPrefix", "TrimRight", "TrimSpace", "trimSuffix", "TrimSuffix",
+        "trunc", "upper", "urldecode", "urlencode",
+        "add", "addf", "bytes", "ceil", "div", "divf", "duration", "duration_seconds", "float64", "floor", "int", "max", "maxf",
+        "min", "minf", "mod", "mul", "mulf", "round", "sub", "subf",
+        "date", "toDate", "toDateInZone", "unixEpoch", "unixEpochMillis", "unixEpochNanos", "unixToTime",
+        "count", "regexReplaceAll", "regexReplaceAllLiteral",
     ],
     variables: &[],
 };
 
+/// The result of a group of functions; `None` if it has none of that name with so many arguments.
+type Called = Result<Option<Value>, String>;
+
 /// The source of a new line or label.
 #[derive(Debug, Clone)]
 pub(crate) enum Template {
-    Program(Arc<Program>),
+    Program(Arc<(Program, Regexes)>),
     /// The value of a label, for `new=old`.
     Label(Box<str>),
 }
@@ -29,15 +47,19 @@ pub(crate) enum Template {
 /// The environment of a template for one line.
 struct LineEnvironment<'a, E> {
     line: &'a str,
+    /// The time of the line and that of the query, in nanoseconds.
+    times: (i64, i64),
+    regexes: &'a Regexes,
+    text_bytes_max: usize,
     spend: Spend<'a, E>,
     /// The error of `spend`, which ends the whole query.
     stop: Option<E>,
 }
 
 impl Template {
-    pub(crate) fn new(text: &str) -> Result<Template, String> {
+    pub(crate) fn new(text: &str, re2: Re2) -> Result<Template, String> {
         let program = Program::parse(text, LOKI).map_err(|reason| format!("invalid template: {reason}"))?;
-        Ok(Template::Program(Arc::new(program)))
+        Ok(Template::Program(Arc::new((program, Regexes::new(re2)))))
     }
 
     /// Returns `None`, and marks the entry, if the template fails or exceeds a limit.
@@ -49,14 +71,18 @@ impl Template {
     ) -> Result<Option<String>, E> {
         let result = match self {
             Template::Label(name) => Ok(entry.label(name).to_owned()),
-            Template::Program(program) => {
+            Template::Program(shared) => {
+                let (program, regexes) = &**shared;
                 let settings = Settings {
                     text_bytes_max: entry.text_bytes_max.min(entry.room),
                     // A piped value counts twice: as a result, and as an argument.
                     total_bytes_max: 2 * entry.room,
                     is_json: false,
                 };
-                let mut environment = LineEnvironment { line, spend, stop: None };
+                let mut environment = {
+                    let (times, text_bytes_max) = ((entry.time.0, entry.now.0), settings.text_bytes_max);
+                    LineEnvironment { line, times, regexes, text_bytes_max, spend, stop: None }
+                };
                 let result = go_template::run(program, &labels(program, entry, spend)?, &mut environment, settings);
                 environment.stop.map_or(Ok(result), Err)?
             }
@@ -83,23 +109,20 @@ fn labels<E>(program: &Program, entry: &Entry<'_>, spend: Spend<'_, E>) -> Resul
 
 impl<E> Environment for LineEnvironment<'_, E> {
     fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
-        let texts = arguments.iter().map(text_of).collect::<Result<Vec<_>, _>>()?;
-        Ok(match (name, &texts[..]) {
-            ("__line__", []) => Value::text(self.line),
-            ("lower" | "ToLower", [text]) => Value::text(&text.to_lowercase()),
-            ("upper" | "ToUpper", [text]) => Value::text(&text.to_uppercase()),
-            ("trim" | "TrimSpace", [text]) => Value::text(text.trim()),
-            ("trimPrefix", [prefix, text]) => Value::text(text.strip_prefix(&**prefix).unwrap_or(text)),
-            ("trimSuffix", [suffix, text]) => Value::text(text.strip_suffix(&**suffix).unwrap_or(text)),
-            ("default", [fallback, text]) => Value::text(if text.is_empty() { fallback } else { text }),
-            ("trunc", [count, text]) => Value::text(&truncated(count, text)),
-            ("contains", [part, text]) => Value::Bool(text.contains(&**part)),
-            ("hasPrefix", [prefix, text]) => Value::Bool(text.starts_with(&**prefix)),
-            ("hasSuffix", [suffix, text]) => Value::Bool(text.ends_with(&**suffix)),
-            ("eq", [one, others @ ..]) if !others.is_empty() => Value::Bool(others.contains(one)),
-            ("ne", [one, other]) => Value::Bool(one != other),
-            _ => return Err(go_template::wrong_count(name, arguments)),
-        })
+        let (regexes, bytes_max) = (self.regexes, self.text_bytes_max);
+        let value = match (name, arguments) {
+            ("__line__", []) => Some(Value::text(self.line)),
+            ("__timestamp__", []) => Some(Value::Time(self.times.0)),
+            ("now", []) => Some(Value::Time(self.times.1)),
+            ("count" | "regexReplaceAll" | "regexReplaceAllLiteral", _) => {
+                regexes.call(name, arguments, bytes_max, &mut |work| self.spend(work))?
+            }
+            _ => match numbers::call(name, arguments)?.or(times::call(name, arguments, bytes_max)?) {
+                None => texts::call(name, arguments, bytes_max)?,
+                value => value,
+            },
+        };
+        value.ok_or_else(|| go_template::wrong_count(name, arguments))
     }
 
     fn spend(&mut self, work: usize) -> Result<(), String> {
@@ -113,16 +136,10 @@ impl<E> Environment for LineEnvironment<'_, E> {
 /// Labels are always texts, so functions take numbers and booleans as texts too. Go would refuse `eq .status 500`.
 fn text_of(value: &Value) -> Result<Cow<'_, str>, String> {
     match value {
+        Value::Nil => Ok("".into()),
         Value::Bool(truth) => Ok(truth.to_string().into()),
         Value::Int(number) => Ok(number.to_string().into()),
         Value::Float(number) => Ok(go_template::general(*number, None).into()),
         _ => value.as_text().map(Cow::Borrowed),
     }
-}
-
-/// The first characters of a text or, for a negative count, the last.
-fn truncated(count: &str, text: &str) -> String {
-    let count: isize = count.parse().unwrap_or(isize::MAX);
-    let skipped = if count < 0 { text.chars().count().saturating_add_signed(count) } else { 0 };
-    text.chars().skip(skipped).take(count.unsigned_abs()).collect()
 }

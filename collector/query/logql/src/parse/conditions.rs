@@ -3,7 +3,7 @@
 use super::Parser;
 use crate::change::{Pattern, bytes_of};
 use crate::error::LogqlError;
-use crate::limits::{REGEX_CACHE_BYTES, REGEX_USUAL_BYTES, REGEXES_BYTES_MAX, REGEXES_MAX};
+use crate::limits::{LITERAL_BYTES_PER_BYTE, REGEX_CACHE_BYTES, REGEX_USUAL_BYTES, REGEXES_BYTES_MAX, REGEXES_MAX};
 use crate::query::{Condition, Test};
 use crate::tokens::Kind;
 use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX};
@@ -60,8 +60,8 @@ impl Parser<'_> {
                 // A regular expression compares exactly, without folding or word boundaries, and still uses the index.
                 _ => {
                     let expression = regex::escape(text);
-                    parser.count_regex(&expression)?;
-                    parser.hold_regex(REGEX_USUAL_BYTES, 0)?;
+                    check_length(&expression)?;
+                    parser.hold(LITERAL_BYTES_PER_BYTE * (256 + text.len()))?;
                     return Ok(Condition::Line(expression.into()));
                 }
             };
@@ -161,16 +161,11 @@ impl Parser<'_> {
         (cost.count, cost.in_log_query) = (cost.count + 1, cost.in_log_query + 1);
         if cost.count > REGEXES_MAX || cost.in_log_query > model::limits::REGEXES_MAX {
             return Err(format!(
-                "a selector can have at most {} line filters and regular expressions, and a query at most \
-                 {REGEXES_MAX}; combine some as |~ \"a|b\"",
+                "a selector can have at most {} regular expressions, and a query at most {REGEXES_MAX}; combine some as |~ \"a|b\"",
                 model::limits::REGEXES_MAX
             ));
         }
-        if expression.len() > REGEX_BYTES_MAX {
-            return Err(format!(
-                "a line filter or regular expression must be at most {REGEX_BYTES_MAX} bytes; split it"
-            ));
-        }
+        check_length(expression)?;
         cost.work += model::regex_cost(expression);
         if cost.work > REGEX_COST_MAX {
             return Err("the regular expressions in this query have too many large character classes".to_owned());
@@ -179,12 +174,14 @@ impl Parser<'_> {
     }
 
     /// Counts the memory of an expression: a program for each direction, and a slot for each group in each state.
-    fn hold_regex(&mut self, program_bytes: usize, groups: usize) -> Result<(), String> {
-        self.regexes.bytes += REGEX_CACHE_BYTES + program_bytes * (2 + groups / 8);
+    pub(super) fn hold_regex(&mut self, program_bytes: usize, groups: usize) -> Result<(), String> {
+        self.hold(REGEX_CACHE_BYTES + program_bytes * (2 + groups / 8))
+    }
+
+    fn hold(&mut self, bytes: usize) -> Result<(), String> {
+        self.regexes.bytes += bytes;
         if self.regexes.bytes > REGEXES_BYTES_MAX {
-            return Err(
-                "the regular expressions in this query are too large in total; use fewer repetitions".to_owned()
-            );
+            return Err("the line filters and regular expressions in this query are too large in total".to_owned());
         }
         Ok(())
     }
@@ -207,6 +204,13 @@ impl Parser<'_> {
         }
         Err("this regular expression is too large; use fewer repetitions or a smaller character class".to_owned())
     }
+}
+
+fn check_length(expression: &str) -> Result<(), String> {
+    if expression.len() > REGEX_BYTES_MAX {
+        return Err(format!("a line filter or regular expression must be at most {REGEX_BYTES_MAX} bytes; split it"));
+    }
+    Ok(())
 }
 
 /// The texts of an expression that only lists them: `cart|mail\.eu` or `(cart|mail)`.

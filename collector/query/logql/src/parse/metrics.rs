@@ -7,7 +7,7 @@ use super::Parser;
 use crate::change::{Action, Change};
 use crate::error::{LogqlError, unsupported};
 use crate::limits::RANGES_MAX;
-use crate::query::{Condition, Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Statistic, Test};
+use crate::query::{Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Statistic};
 use crate::tokens::Kind;
 use model::{Amount, AmountKind, NAME_LABEL};
 use std::time::Duration;
@@ -39,11 +39,14 @@ const SHARED_SYMBOLS: [&str; 15] = ["(", ")", ",", "+", "-", "*", "/", "%", "^",
 /// Counts lines, and is PromQL's `absent` of that count.
 const ABSENT: &str = "absent_over_time";
 
+const COUNTER_RATE: RangeFunction = RangeFunction::OfEach(Statistic::CounterRate);
+
 /// Each range aggregation: what it computes over lines, and what over unwrapped values.
-const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 14] = [
+const RANGE_FUNCTIONS: [(&str, Option<RangeFunction>, Option<RangeFunction>); 15] = [
     (ABSENT, Some(RangeFunction::Count), Some(RangeFunction::Count)),
     ("count_over_time", Some(RangeFunction::Count), None),
     ("rate", Some(RangeFunction::Rate), Some(RangeFunction::SumRate)),
+    ("rate_counter", None, Some(COUNTER_RATE)),
     ("bytes_over_time", Some(RangeFunction::Bytes), None),
     ("bytes_rate", Some(RangeFunction::BytesRate), None),
     ("sum_over_time", None, Some(RangeFunction::Sum)),
@@ -96,6 +99,8 @@ impl Parser<'_> {
                     (*at, *grouping) = (self.at, Some(grouping_of(&word, labels)));
                 }
             } else {
+                // The exact result is the best approximation.
+                let word = if word == "approx_topk" { "topk".to_owned() } else { word };
                 self.check_shared(&word)?;
                 self.at += 1;
                 query.promql.push_str(if token.kind == Kind::Name { &word } else { token.written });
@@ -170,7 +175,7 @@ impl Parser<'_> {
             true => of_values.ok_or_else(|| refuse("does not support unwrap"))?,
             false => of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?,
         };
-        if function.is_additive() && (self.peek().is("by") || self.peek().is("without")) {
+        if (function.is_additive() || function == COUNTER_RATE) && (self.peek().is("by") || self.peek().is("without")) {
             return Err(refuse("does not support grouping; wrap it in sum by (…) (…)"));
         }
         let grouping = self.grouping()?.unwrap_or(Grouping::Without(Vec::new()));
@@ -204,13 +209,9 @@ impl Parser<'_> {
 
 /// The matchers of a selector that name one value, as PromQL. `absent` makes labels of them.
 fn equalities(logs: &LogQuery) -> String {
-    let Some(Stage::Filter(Condition::And(matchers))) = logs.stages.first() else { return String::new() };
-    let equalities = matchers.iter().filter_map(|matcher| match matcher {
-        Condition::Label(name, Test::OneOf(values)) if values.len() == 1 && **name != *NAME_LABEL => {
-            let value = values[0].replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-            Some(format!("{}=\"{value}\"", quoted(name)))
-        }
-        _ => None,
+    let equalities = logs.equalities().filter(|(name, _)| *name != NAME_LABEL).map(|(name, value)| {
+        let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+        format!("{}=\"{value}\"", quoted(name))
     });
     equalities.collect::<Vec<_>>().join(",")
 }

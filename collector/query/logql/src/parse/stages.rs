@@ -3,7 +3,7 @@
 use super::Parser;
 use crate::change::{Action, Change, Conversion, LabelChoice, LabelFormat, Pattern, Template, json_path};
 use crate::error::{LogqlError, unsupported};
-use crate::limits::ITEMS_MAX;
+use crate::limits::{ITEMS_MAX, TEMPLATE_REGEX_BYTES_MAX, TEMPLATE_REGEXES_MAX};
 use crate::query::{Condition, LogQuery, Stage};
 use crate::tokens::Kind;
 
@@ -55,10 +55,11 @@ impl Parser<'_> {
             "logfmt" => Self::logfmt,
             "regexp" => Self::regexp,
             "pattern" => |parser| parser.string(|_, text| Pattern::new(text).checked().map(Action::Pattern)),
-            "line_format" => |parser| parser.string(|_, text| Template::new(text).map(Action::LineFormat)),
+            "line_format" => |parser| parser.template().map(Action::LineFormat),
             "label_format" => |parser| parser.list(Self::label_format).map(Action::LabelFormat),
             "drop" => |parser| parser.list(Self::label_choice).map(Action::Drop),
             "keep" => |parser| parser.list(Self::label_choice).map(Action::Keep),
+            "unpack" => |_| Ok(Action::Unpack),
             "decolorize" => |_| Ok(Action::Decolorize),
             "unwrap" => Self::unwrap,
             _ if self.peek().kind == Kind::Name => {
@@ -108,6 +109,14 @@ impl Parser<'_> {
         })
     }
 
+    fn template(&mut self) -> Result<Template, LogqlError> {
+        self.string(|parser, text| {
+            let regexes = text.matches("regexReplaceAll").count() + text.matches("count ").count();
+            (0..regexes.min(TEMPLATE_REGEXES_MAX)).try_for_each(|_| parser.hold_regex(TEMPLATE_REGEX_BYTES_MAX, 0))?;
+            Template::new(text, parser.re2)
+        })
+    }
+
     /// `new=old` or `new="template"`.
     fn label_format(&mut self) -> Result<LabelFormat, LogqlError> {
         let name = self.label()?;
@@ -116,7 +125,7 @@ impl Parser<'_> {
             let old = self.label()?;
             return Ok((name, Template::Label(old.clone()), Some(old)));
         }
-        Ok((name, self.string(|_, text| Template::new(text))?, None))
+        Ok((name, self.template()?, None))
     }
 
     fn label_choice(&mut self) -> Result<LabelChoice, LogqlError> {
@@ -141,5 +150,5 @@ impl Parser<'_> {
 
 /// True for the stages that are complete without an argument.
 fn takes_nothing(stage: &str) -> bool {
-    ["json", "logfmt", "decolorize"].contains(&stage)
+    ["json", "logfmt", "unpack", "decolorize"].contains(&stage)
 }

@@ -46,6 +46,7 @@ fn show_term(term: &Term) -> String {
 fn name(field: &Field) -> String {
     match field {
         Field::Attribute(key) => format!("[{key}]"),
+        Field::Scoped(scope, key) => format!("{scope:?}[{key}]"),
         Field::Record(field) => field.name().to_owned(),
         Field::BodyPath(path) => format!("body[{}]", path.as_str()),
         Field::Time

@@ -1,10 +1,9 @@
 //! The names of TraceQL: intrinsics, and attributes with or without a scope.
 //!
-//! A filter looks a key up in the span, then in its instrumentation scope, then in its resource. So `.key`, `span.key`
-//! and `resource.key` are the same here.
+//! `.key` is looked up in the span, then in its instrumentation scope, then in its resource.
 
 use super::token::quoted;
-use model::{Field, RecordField};
+use model::{AttributeScope, Field, RecordField};
 
 /// Something that a query compares or selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,12 +23,14 @@ pub enum Subject {
     Root(Field),
     /// The duration of its trace.
     TraceDuration,
+    /// The number of its children.
+    ChildCount,
     /// `nestedSetParent`, which is negative for a root. Grafana selects roots with it.
     NestedSetParent,
 }
 
 /// The intrinsics that are offered for completion.
-pub const INTRINSICS: [&str; 23] = [
+pub const INTRINSICS: [&str; 24] = [
     "duration",
     "event:name",
     "instrumentation:name",
@@ -40,6 +41,7 @@ pub const INTRINSICS: [&str; 23] = [
     "name",
     "rootName",
     "rootServiceName",
+    "span:childCount",
     "span:duration",
     "span:id",
     "span:kind",
@@ -55,14 +57,14 @@ pub const INTRINSICS: [&str; 23] = [
     "trace:rootService",
 ];
 
-/// Each scope with the beginning of its keys among our fields.
-const SCOPES: [(&str, &str); 6] = [
-    (".", ""),
-    ("span.", ""),
-    ("resource.", ""),
-    ("instrumentation.", ""),
-    ("event.", "events.attributes."),
-    ("link.", "links.attributes."),
+/// Each scope with the beginning of its keys among our fields, and their level.
+const SCOPES: [(&str, &str, Option<AttributeScope>); 6] = [
+    (".", "", None),
+    ("span.", "", Some(AttributeScope::Record)),
+    ("resource.", "", Some(AttributeScope::Resource)),
+    ("instrumentation.", "", Some(AttributeScope::Instrumentation)),
+    ("event.", "events.attributes.", None),
+    ("link.", "links.attributes.", None),
 ];
 
 impl Attribute {
@@ -71,9 +73,13 @@ impl Attribute {
         if let Some(subject) = intrinsic(name) {
             return Some(Attribute { key: name.trim_start_matches("span:").into(), subject });
         }
-        let (written, path) = SCOPES.into_iter().find_map(|(scope, path)| Some((name.strip_prefix(scope)?, path)))?;
-        let key = unquoted(written).filter(|key| !key.is_empty())?;
-        Some(Attribute { subject: Attribute::unscoped(&format!("{path}{key}")).subject, key: key.into() })
+        let (scope, path, level) = SCOPES.into_iter().find(|(scope, ..)| name.starts_with(scope))?;
+        let key = unquoted(&name[scope.len()..]).filter(|key| !key.is_empty())?;
+        let subject = match level.filter(|level| (*level, &*key) != (AttributeScope::Resource, "service.name")) {
+            Some(level) => Subject::Span(Field::Scoped(level, key.as_str().into())),
+            None => Attribute::unscoped(&format!("{path}{key}")).subject,
+        };
+        Some(Attribute { subject, key: key.into() })
     }
 
     /// The attribute with exactly this key.
@@ -101,6 +107,7 @@ fn intrinsic(name: &str) -> Option<Subject> {
         "rootName" | "trace:rootName" => return Some(Subject::Root(Field::Record(RecordField::Name))),
         "rootServiceName" | "trace:rootService" => return Some(Subject::Root(Field::Service)),
         "traceDuration" | "trace:duration" => return Some(Subject::TraceDuration),
+        "childCount" | "span:childCount" => return Some(Subject::ChildCount),
         "nestedSetParent" => return Some(Subject::NestedSetParent),
         _ => return None,
     }))

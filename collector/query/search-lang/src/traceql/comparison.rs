@@ -1,15 +1,15 @@
-//! Turns one comparison of TraceQL into a filter, and joins conditions on spans with those on whole traces.
+//! Turns the comparison of an attribute with a constant into a filter.
 //!
 //! As in Tempo, a regular expression must match the whole value, and `!=` and `!~` need the attribute to exist.
 
 use super::attribute::Subject;
-use super::token::{Token, with_leading_zero};
-use super::{only_or, unsupported};
+use super::token::Token;
+use super::unsupported;
 use crate::error::SearchLangError;
 use crate::regex::{self, Cost};
 use crate::scanner::Slashed;
 use model::{
-    Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, SpanKind, SpanStatus, TextTarget, TraceFilter,
+    Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, SpanExpr, SpanKind, SpanStatus, TextTarget,
 };
 use std::ops::Range;
 
@@ -49,103 +49,35 @@ impl Operator {
     }
 }
 
-/// What is inside a selector.
-pub(super) enum Condition {
-    Span(Filter),
-    /// It is the same for all spans of a trace.
-    Trace(TraceFilter),
-    /// It has both kinds, so it is already a whole selector. Only conditions on traces can still be added with `&&`.
-    Mixed(TraceFilter),
-}
-
-impl Condition {
-    pub(super) fn into_selector(self) -> TraceFilter {
-        match self {
-            Condition::Span(filter) => TraceFilter::Spans(filter),
-            Condition::Trace(filter) => TraceFilter::And(vec![filter, TraceFilter::Spans(Filter::All)]),
-            Condition::Mixed(filter) => filter,
-        }
-    }
-
-    pub(super) fn negated(self) -> Option<Condition> {
-        match self {
-            Condition::Span(filter) => Some(Condition::Span(not(filter))),
-            Condition::Trace(filter) => Some(Condition::Trace(TraceFilter::Not(Box::new(filter)))),
-            Condition::Mixed(_) => None,
-        }
-    }
-
-    /// `None` when conditions that one span must meet together cannot be put into one filter.
-    pub(super) fn all(parts: Vec<Condition>) -> Option<Condition> {
-        let mixed = parts.iter().filter(|part| matches!(part, Condition::Mixed(_))).count();
-        let has_spans = parts.iter().any(|part| matches!(part, Condition::Span(_)));
-        (mixed + usize::from(has_spans) <= 1).then(|| Condition::joined(parts, Filter::And, TraceFilter::And))
-    }
-
-    pub(super) fn any(parts: Vec<Condition>) -> Condition {
-        Condition::joined(parts, Filter::Or, TraceFilter::Or)
-    }
-
-    fn joined(
-        parts: Vec<Condition>,
-        of_spans: fn(Vec<Filter>) -> Filter,
-        of_traces: fn(Vec<TraceFilter>) -> TraceFilter,
-    ) -> Condition {
-        let (mut spans, mut traces, mut is_mixed) = (Vec::new(), Vec::new(), false);
-        for part in parts {
-            is_mixed |= !matches!(part, Condition::Trace(_));
-            match part {
-                Condition::Span(filter) => spans.push(filter),
-                Condition::Trace(filter) | Condition::Mixed(filter) => traces.push(filter),
-            }
-        }
-        if traces.is_empty() {
-            return Condition::Span(only_or(spans, of_spans));
-        }
-        if !spans.is_empty() {
-            traces.insert(0, TraceFilter::Spans(only_or(spans, of_spans)));
-        }
-        let filter = only_or(traces, of_traces);
-        if is_mixed { Condition::Mixed(filter) } else { Condition::Trace(filter) }
-    }
-}
-
+/// `None` for a subject that no filter knows.
 pub(super) fn compare(
     subject: &Subject,
     operator: Operator,
     (value, span): (Token<'_>, Range<usize>),
     cost: &mut Cost,
-) -> Result<Condition, SearchLangError> {
-    let number = if let Token::Word(word) = value { with_leading_zero(word) } else { None };
-    let value = number.as_deref().map_or(value, Token::Word);
-    if !value.is_value() {
-        return Err(unsupported(span, "comparisons of two attributes (strings must be quoted)"));
-    }
-    let error = |message: &str| SearchLangError::new(span.clone(), message);
-    let no_duration = || error("expected a duration such as 100ms or 1.5s");
-    Ok(match subject {
+) -> Result<Option<SpanExpr>, SearchLangError> {
+    let no_duration = || SearchLangError::new(span.clone(), "expected a duration such as 100ms or 1.5s");
+    Ok(Some(match subject {
         Subject::Span(field @ Field::Record(RecordField::Duration)) => {
             let quantity = duration(&value).ok_or_else(no_duration)?;
             let literal = Literal::Amount(Amount { kind: AmountKind::Duration, quantity });
             let compared = |comparison| Filter::Compare { field: field.clone(), comparison, literal: literal.clone() };
-            Condition::Span(ordered(operator, compared, Filter::And, Filter::Or).ok_or_else(no_duration)?)
+            SpanExpr::Matches(ordered(operator, compared).ok_or_else(no_duration)?)
         }
-        Subject::TraceDuration => {
-            #[expect(clippy::cast_possible_truncation, reason = "it saturates after 292 years")]
-            let nanos = duration(&value).ok_or_else(no_duration)? as i64;
-            let compared = |comparison| TraceFilter::Duration(comparison, nanos);
-            Condition::Trace(ordered(operator, compared, TraceFilter::And, TraceFilter::Or).ok_or_else(no_duration)?)
-        }
-        Subject::Span(field) => Condition::Span(on_field(field, operator, &value, &span, cost)?),
-        Subject::Root(field) => Condition::Trace(TraceFilter::Root(on_field(field, operator, &value, &span, cost)?)),
+        Subject::TraceDuration => return duration(&value).map(|_| None).ok_or_else(no_duration),
+        Subject::ChildCount => return Ok(None),
+        Subject::Span(field) => SpanExpr::Matches(on_field(field, operator, &value, &span, cost)?),
+        Subject::Root(field) => SpanExpr::RootMatches(on_field(field, operator, &value, &span, cost)?),
         Subject::NestedSetParent => match (operator, value) {
             (Operator::Compare(Comparison::Less), Token::Word("0")) | (Operator::Equal, Token::Word("-1")) => {
-                Condition::Span(not(Filter::Exists(Field::Record(RecordField::ParentSpanId))))
+                SpanExpr::Matches(not(Filter::Exists(Field::Record(RecordField::ParentSpanId))))
             }
-            _ => return Err(unsupported(span, "nested sets, other than `nestedSetParent < 0`,")),
+            _ => return Err(unsupported(span, NESTED_SETS)),
         },
-    })
+    }))
 }
+
+pub(super) const NESTED_SETS: &str = "nested sets, other than `nestedSetParent < 0`,";
 
 /// Nanoseconds, which is also the unit of a plain number.
 fn duration(value: &Token<'_>) -> Option<f64> {
@@ -155,16 +87,13 @@ fn duration(value: &Token<'_>) -> Option<f64> {
 }
 
 /// A comparison of values that only have an order; `None` for a regular expression.
-fn ordered<T>(
-    operator: Operator,
-    compared: impl Fn(Comparison) -> T,
-    all: fn(Vec<T>) -> T,
-    any: fn(Vec<T>) -> T,
-) -> Option<T> {
+fn ordered(operator: Operator, compared: impl Fn(Comparison) -> Filter) -> Option<Filter> {
     match operator {
         Operator::Compare(comparison) => Some(compared(comparison)),
-        Operator::Equal => Some(all(vec![compared(Comparison::GreaterOrEqual), compared(Comparison::LessOrEqual)])),
-        Operator::NotEqual => Some(any(vec![compared(Comparison::Less), compared(Comparison::Greater)])),
+        Operator::Equal => {
+            Some(Filter::And(vec![compared(Comparison::GreaterOrEqual), compared(Comparison::LessOrEqual)]))
+        }
+        Operator::NotEqual => Some(Filter::Or(vec![compared(Comparison::Less), compared(Comparison::Greater)])),
         Operator::Matches | Operator::MatchesNot => None,
     }
 }
@@ -245,11 +174,14 @@ fn names_in(regex: &str) -> Option<Vec<Box<str>>> {
 
 /// Tempo writes ids without their leading zeros.
 fn whole_id(field: &Field, text: &str) -> String {
-    match field {
-        Field::TraceId => format!("{:0>32}", text.to_ascii_lowercase()),
-        Field::SpanId | Field::Record(RecordField::ParentSpanId) => format!("{:0>16}", text.to_ascii_lowercase()),
-        _ => text.into(),
-    }
+    let digits = match field {
+        Field::TraceId => 32,
+        Field::Attribute(key) if &**key == "links.trace_id" => 32,
+        Field::SpanId | Field::Record(RecordField::ParentSpanId) => 16,
+        Field::Attribute(key) if &**key == "links.span_id" => 16,
+        _ => return text.into(),
+    };
+    format!("{:0>digits$}", text.to_ascii_lowercase())
 }
 
 fn not(filter: Filter) -> Filter {

@@ -20,7 +20,9 @@ const SIGNS: [&str; 37] = [
     "=", "<", ">", "~", "!", "|", "&", "{", "}", "(", ")", ",", "+", "-", "*", "/", "%", "^", "'",
 ];
 /// The words that are values.
-const KEYWORDS: [&str; 12] = [
+const KEYWORDS: [&str; 14] = [
+    "minInt",
+    "maxInt",
     "true",
     "false",
     "nil",
@@ -85,6 +87,17 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, Searc
 
 /// A word may have pieces in quotes: `span."my key"`.
 fn behind_word(mut rest: &str) -> Option<&str> {
+    // The key of an attribute may have the signs of arithmetic, but a number or an intrinsic ends before one.
+    let head = &rest[..rest.find(|next: char| !next.is_alphanumeric() && !"._:".contains(next)).unwrap_or(rest.len())];
+    let number = rest.strip_prefix('-').map_or(head.len(), |unsigned| {
+        1 + unsigned.find(|next: char| !next.is_alphanumeric() && next != '.').unwrap_or(unsigned.len())
+    });
+    let (word, behind) = rest.split_at(number);
+    let is_whole = is_numeric(word) || with_leading_zero(word).is_some() || !word.contains('.');
+    let has_exponent = is_numeric(word) && word.ends_with(['e', 'E']) && behind.starts_with(['+', '-']);
+    if is_whole && !word.is_empty() && !has_exponent && behind.starts_with(['+', '-', '*', '/', '%']) {
+        return Some(behind);
+    }
     loop {
         rest = rest.trim_start_matches(|next: char| !next.is_whitespace() && !"{}()=~!<>&|^,\"".contains(next));
         if !rest.starts_with('"') {

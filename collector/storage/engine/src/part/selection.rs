@@ -82,5 +82,8 @@ pub(crate) fn keeps_of(layout: &Layout, batch: &Batch, retention: &TenantRetenti
             keeps.push(of_stream.map_or(retention.longest(), |of_stream| of_stream.of_severity(severity)));
         }
     }
+    if let Some(failed) = &retention.failed {
+        keeps.iter_mut().zip(layout.trace_ids(batch)).for_each(|(keep, id)| *keep = failed.keep_of(id, *keep));
+    }
     keeps
 }

@@ -52,6 +52,13 @@ impl PartExpiry {
         class.time_max = class.time_max.max(more.time_max);
     }
 
+    /// These records, with the bounds of another estimate too.
+    pub(crate) fn and(&self, other: &PartExpiry) -> PartExpiry {
+        let mut both = self.clone();
+        other.classes().for_each(|(keep, class)| both.add(keep, RetentionClass { records: 0, ..class }));
+        both
+    }
+
     pub(crate) fn classes(&self) -> impl Iterator<Item = (Duration, RetentionClass)> {
         self.classes.iter().map(|(keep, class)| (*keep, *class))
     }

@@ -1,5 +1,6 @@
 //! Rules that give some records another retention than the default. The first rule that matches a record counts.
 
+use super::FailedTraces;
 use basics::{TenantId, TenantName};
 use model::{Level, Severity, Stream, Value};
 use std::sync::Arc;
@@ -41,6 +42,8 @@ pub struct TenantRetention<'a> {
     pub rules: Vec<&'a RetentionRule>,
     /// How long the tenant's other records are kept.
     pub default: Duration,
+    /// The traces whose spans are kept as long as their failed span, once they are known.
+    pub(crate) failed: Option<FailedTraces>,
 }
 
 /// How long the records of one stream are kept: those without a level, and those of each level.
@@ -72,11 +75,11 @@ impl RetentionRules {
         let mut rules = Vec::new();
         for rule in self.rules.iter().filter(is_own) {
             if rule.services.is_empty() && rule.levels.is_empty() && rule.resource.is_empty() {
-                return TenantRetention { rules, default: rule.keep };
+                return TenantRetention { rules, default: rule.keep, failed: None };
             }
             rules.push(rule);
         }
-        TenantRetention { rules, default: self.default }
+        TenantRetention { rules, default: self.default, failed: None }
     }
 }
 
@@ -94,6 +97,11 @@ impl TenantRetention<'_> {
     /// True when all records have one retention.
     pub(crate) fn is_uniform(&self) -> bool {
         self.keeps().all(|keep| keep == self.default)
+    }
+
+    /// True when a failed span may be kept for longer than the other spans of its stream.
+    pub(crate) fn depends_on_level(&self) -> bool {
+        !self.is_uniform() && self.rules.iter().any(|rule| !rule.levels.is_empty())
     }
 
     pub(crate) fn of_stream(&self, stream: &Stream) -> StreamRetention {

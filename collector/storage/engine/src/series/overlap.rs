@@ -33,6 +33,11 @@ pub fn push_arrival(samples: &mut Samples, sample: Sample<'_>) {
     }
     let last = samples.times_ms.len() - 1;
     let earlier = samples.get(last);
+    // An empty correction only asks for a sample at about this time.
+    let is_empty = matches!(sample.value, SampleValue::Histogram(delta) if delta.count == 0.0);
+    if is_empty && sample.start_ms == Sample::CORRECTION_START_MS && matches!(earlier.value, SampleValue::Float(_)) {
+        return;
+    }
     let start_ms = [earlier.start_ms, sample.start_ms].into_iter().filter(|start_ms| *start_ms != 0).min().unwrap_or(0);
     let sum = sum_of_deltas(earlier.value, sample.value).map(Arc::new);
     samples.truncate(last);

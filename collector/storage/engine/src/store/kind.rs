@@ -4,7 +4,7 @@ use super::{FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, SealWriter
 use crate::manifest::{ManifestState, PartEntry, PartFile, PartId};
 use crate::merge_plan::MergePolicy;
 use crate::part::{FileFacts, MergeFailure, PartError, PartFiles, WrittenPart};
-use crate::retention::{PartExpiry, TenantRetention};
+use crate::retention::{FailedTraces, PartExpiry, TenantRetention};
 use basics::{Disk, ErrorClass, TenantId, Timestamp};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -95,6 +95,15 @@ pub trait PartKind: Sized + Send + Sync {
         _retention: &TenantRetention<'_>,
     ) -> Option<PartExpiry> {
         None
+    }
+
+    /// Finds the failed traces that may have spans in a part, if they are kept for longer.
+    fn failed_traces(
+        _store: &Store<Self>,
+        _entry: &PartEntry,
+        _retention: &TenantRetention<'_>,
+    ) -> Result<Option<FailedTraces>, String> {
+        Ok(None)
     }
 
     /// Reads when the records of a part expire, if its tenant has several retentions.

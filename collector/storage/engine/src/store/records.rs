@@ -31,7 +31,7 @@ use crate::part::{
     INDEX_FILE, IndexCache, MergeFailure, PART_FORMAT_VERSION, PART_READER_VERSION, Part, PartError, PartFiles,
     PartSettings, RECORDS_FILE, Selection, memory, merge_parts, write_part,
 };
-use crate::retention::{PartExpiry, TenantRetention};
+use crate::retention::{FailedTraces, PartExpiry, TenantRetention};
 use basics::{Disk, ErrorClass, Reservation, TenantId, Timestamp, error_chain};
 use model::TimeRange;
 use std::collections::BTreeSet;
@@ -265,6 +265,14 @@ impl PartKind for Records {
 
     fn estimate_expiry(store: &PartStore, part: &Part, retention: &TenantRetention<'_>) -> Option<PartExpiry> {
         classes::estimate(store.layout(), part, retention)
+    }
+
+    fn failed_traces(
+        store: &PartStore,
+        entry: &PartEntry,
+        retention: &TenantRetention<'_>,
+    ) -> Result<Option<FailedTraces>, String> {
+        classes::failed_traces(store, entry, retention)
     }
 
     fn read_expiry(

@@ -53,15 +53,18 @@ impl<K: PartKind> Store<K> {
             if is_stopped() {
                 return Ok(Some(MergeOutcome::Stopped));
             }
-            let retention = rules.of_tenant(part.entry().tenant);
-            let expiry = match part.exact_expiry.get() {
-                Some(expiry) => expiry,
+            let mut retention = rules.of_tenant(part.entry().tenant);
+            let unread = |what| StoreError::Unread { part: part.id(), what };
+            retention.failed = K::failed_traces(self, part.entry(), &retention).map_err(unread)?;
+            let expiry = &match part.exact_expiry.get().filter(|_| retention.failed.is_none()) {
+                Some(expiry) => expiry.clone(),
                 None => match K::read_expiry(self, part.part(), &retention) {
-                    Ok(read) => part.exact_expiry.get_or_init(|| read),
+                    // More traces may have failed since an earlier reading, and the windows must hold their spans too.
+                    Ok(read) => read.and(part.exact_expiry.get_or_init(|| read.clone())),
                     Err((ErrorClass::Corrupt, reason)) => {
                         return self.quarantine_input(part.id(), reason).map(Some);
                     }
-                    Err((_, what)) => return Err(StoreError::Unread { part: part.id(), what }),
+                    Err((_, what)) => return Err(unread(what)),
                 },
             };
             if expiry.is_due(now) {

@@ -4,8 +4,8 @@
 //! released once the caller has seen them, so a caller that keeps some charges them itself.
 
 use super::corrections::{corrected, correction, first_correction, is_of_counter};
-use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, signed};
-use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE};
+use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, late_deltas, signed};
+use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE, TOTAL_BEHIND_MS};
 use crate::open_samples::exemplar_bytes;
 use engine::PartError;
 use engine::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
@@ -61,20 +61,21 @@ impl SeriesSnapshot {
         watch.worked(worked)
     }
 
-    /// The series of a metric that may have corrections in a range. They are searched once for each query.
+    /// The series of a metric that may have rows of these kinds in a range. They are searched once for each query.
     fn with_corrections(
         &self,
         metric: &str,
         (first_ms, last_ms): (i64, i64),
+        kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Arc<SourcesByLabels>, SeriesError> {
-        let key = (Box::from(metric), first_ms);
+        let key = (Box::from(metric), (first_ms, last_ms));
         if let Some(known) = self.later.lock().get(&key) {
             return Ok(known.clone());
         }
         let name = LabelMatcher { name: NAME_LABEL.into(), test: LabelTest::Equal(metric.into()), is_negated: false };
         let selection = SeriesSelection { matchers: vec![name], first_ms, last_ms };
-        let table = self.collect(&selection, RowKinds::HISTOGRAMS, None, watch)?;
+        let table = self.collect(&selection, kinds, None, watch)?;
         let found: Arc<SourcesByLabels> = Arc::new(table.labels.into_iter().zip(table.sources).collect());
         self.later.lock().insert(key, found.clone());
         Ok(found)
@@ -143,6 +144,14 @@ impl<'a> Reading<'a> {
     /// Applies the corrections among the samples of a series, if there are any.
     fn correct(&mut self, labels: &LabelSet, samples: &mut Samples) -> Result<(), SeriesError> {
         let Some(first) = first_correction(samples) else { return Ok(()) };
+        if late_deltas::is_of_delta(first) {
+            let (first_ms, last_ms) = self.range;
+            let around = (first_ms.saturating_sub(TOTAL_BEHIND_MS), last_ms.saturating_add(CORRECTIONS_AHEAD_MS));
+            let stored = self.samples_in(labels, around, RowKinds::SAMPLES)?;
+            self.watch.worked(stored.times_ms.len())?;
+            *samples = late_deltas::corrected(&stored, first_ms..=last_ms);
+            return Ok(());
+        }
         // For a histogram this would mean reading all of its later totals.
         let later_count = if is_of_counter(first) { self.later_corrections(labels)? } else { 0.0 };
         let (result, bytes) = corrected(samples, first, later_count, self.range, self.watch)?;
@@ -154,12 +163,18 @@ impl<'a> Reading<'a> {
     /// The sum of a counter's corrections after the range.
     fn later_corrections(&mut self, labels: &LabelSet) -> Result<f64, SeriesError> {
         let later = (self.range.1.saturating_add(1), self.range.1.saturating_add(CORRECTIONS_AHEAD_MS));
-        let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), later, self.watch)?;
-        let Some(sources) = all.get(labels) else { return Ok(0.0) };
-        let (own, mut samples) = (std::mem::replace(&mut self.range, later), Samples::default());
+        let samples = self.samples_in(labels, later, RowKinds::HISTOGRAMS)?;
+        Ok(samples.iter().filter_map(correction).map(|correction| correction.count).sum())
+    }
+
+    /// The stored samples of a series in another range.
+    fn samples_in(&mut self, labels: &LabelSet, range: (i64, i64), kinds: RowKinds) -> Result<Samples, SeriesError> {
+        let all = self.snapshot.with_corrections(labels.get(NAME_LABEL), range, kinds, self.watch)?;
+        let Some(sources) = all.get(labels) else { return Ok(Samples::default()) };
+        let (own, mut samples) = (std::mem::replace(&mut self.range, range), Samples::default());
         let read = self.samples(sources, &mut samples);
         self.range = own;
-        read.map(|()| samples.iter().filter_map(correction).map(|correction| correction.count).sum())
+        read.map(|()| samples)
     }
 
     fn exemplars(&mut self, sources: &Sources) -> Result<Vec<Exemplar>, SeriesError> {

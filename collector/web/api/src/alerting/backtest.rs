@@ -18,7 +18,7 @@ use grafana_apis::with_series;
 use model::{QueryWatch, TimeRange};
 use parking_lot::Mutex;
 use promql::{Engine, PromqlError, Query, Settings};
-use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleFile, RuleOutcome, SearchRequest, Table};
+use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleFile, RuleOutcome};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -218,15 +218,5 @@ impl Querier for Stored<'_> {
 impl Archive for Stored<'_> {
     fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String> {
         self.lend(work)?
-    }
-
-    fn slide(
-        &self,
-        first: &SearchRequest,
-        step: Duration,
-        count: u32,
-        each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String> {
-        self.records.slide(first, step, count, each)
     }
 }

@@ -18,7 +18,7 @@ use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, TenantName};
 use model::LabelSet;
-use rules::{Alert, AlertState, GroupView, RuleKind, RuleView, Search, Template};
+use rules::{Alert, AlertState, GroupView, RuleKind, RuleQuery, RuleView, Search, Template};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -283,7 +283,11 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
         file: Cow::Borrowed(&group.file),
         group: Cow::Borrowed(&group.name),
         query: Cow::Borrowed(rule.query_text()),
-        signal: rule.search().map_or("metrics", |search| search.signal.name()).into(),
+        signal: match &rule.query {
+            Ok(RuleQuery::Records(search)) => search.signal.name().into(),
+            Ok(RuleQuery::Logs(_)) => "logql".into(),
+            Ok(RuleQuery::Metrics(_)) | Err(_) => "metrics".into(),
+        },
         window_seconds: rule.search().map(|search| search.window.as_secs_f64()),
         interval_seconds: group.interval.as_secs_f64(),
         for_seconds: alert.map_or(0.0, |of| of.hold.as_secs_f64()),
@@ -320,9 +324,7 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
             .as_ref()
             .is_none_or(|all| of.iter().all(|(name, value)| all.get(&**name).is_none_or(|it| **it == **value)))
     };
-    let slide =
-        |first: &_, step, count, each: &mut dyn FnMut(&rules::Table) -> bool| records.slide(first, step, count, each);
-    let curves = search.curves(start_ms..end_ms, (&records, &slide), &is_wanted, SEARCH_CURVES_MAX);
+    let curves = search.curves(start_ms..end_ms, &records, &is_wanted, SEARCH_CURVES_MAX);
     let curves = curves.map_err(|reason| ApiError::new(ErrorClass::Overloaded, reason))?;
     let lines = curves
         .lines

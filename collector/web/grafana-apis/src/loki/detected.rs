@@ -78,6 +78,7 @@ pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
 pub(super) fn fields(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
     let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
     let found = sample(ctx, request, &mut reader, |_, kind| kind != LabelKind::Stream)?;
+    reader.note_cut(found.len(), limit);
     let fields = found.iter().take(limit).map(|(label, field)| DetectedField {
         label,
         kind: field.kind(),
@@ -91,8 +92,18 @@ pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<Buffer
     let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
     let wanted = logql::sanitized(&request.name);
     let found = sample(ctx, request, &mut reader, |name, _| *name == *wanted)?;
-    let values = found.values().flat_map(|field| &field.values).map(String::as_str).take(limit).collect();
-    ctx.json(&DetectedValues { values, limit, warnings: reader.warnings })
+    let mut values: BTreeSet<&str> = found.values().flat_map(|field| &field.values).map(String::as_str).collect();
+    // Levels are counted anyway, so a rare one is offered too.
+    let levels = match *wanted == *logql::DETECTED_LEVEL {
+        true => {
+            let (range, by) = (request.range(ctx.state.clock.now())?, Grouping::By(vec![logql::DETECTED_LEVEL.into()]));
+            reader.series(&reader.selector(request)?, &by, range)?.series
+        }
+        false => Vec::new(),
+    };
+    values.extend(levels.iter().filter_map(|(labels, _)| Some(&**labels.value(logql::DETECTED_LEVEL)?)));
+    reader.note_cut(values.len(), limit);
+    ctx.json(&DetectedValues { values: values.into_iter().take(limit).collect(), limit, warnings: reader.warnings })
 }
 
 /// Older clients call it `field_limit`.

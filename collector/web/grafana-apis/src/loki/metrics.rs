@@ -1,6 +1,4 @@
 //! Metric queries: the range aggregations are counted, and PromQL's engine evaluates the expression around them.
-//!
-//! The engine sees each range aggregation as a metric with one sample at every step whose window has lines.
 
 use super::params::invalid;
 use super::selection::{Reader, stopped};
@@ -10,9 +8,9 @@ use api_core::query::QueryContext;
 use api_core::response::BufferedResponse;
 use basics::Timestamp;
 use executor::scanning::Stop;
-use executor::{CountResult, SeriesGuard, Windows};
-use logql::{LogqlError, MetricQuery, RangeQuery};
-use model::{FoundSeries, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource, TimeRange};
+use executor::{RangeRequest, SeriesGuard, Windows};
+use logql::{LogqlError, MetricQuery, RangeQuery, RangeResults};
+use model::TimeRange;
 use promql::{Engine, PromqlError, Settings, Steps, Value};
 use service::ApiError;
 use std::time::Duration;
@@ -57,20 +55,19 @@ fn answered(
     let query = promql::Query::parse_under(&metric.promql, memory).map_err(refused)?;
     let mut reader = Reader::of(ctx);
     let count = |range: &RangeQuery| {
-        let first_end = Timestamp(steps.first_end.0.saturating_sub(range.offset_nanos));
-        let windows = Windows { first_end, length: range.range, ..steps };
-        let counted = reader.count(&range.logs, range.function, &range.grouping, windows, TimeRange::ALL)?;
+        let counted = reader.count(RangeRequest::of(range, steps))?;
         // An alert would judge partial counts, whatever warning came with them.
         counted.cut_short.map_or(Ok(counted), |reason| Err(stopped(Stop::CutShort(reason))))
     };
-    let ranges = metric.ranges.iter().map(count).collect::<Result<_, _>>()?;
+    let counts = metric.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
     let (first_ms, step_ms) =
         (steps.first_end.0.div_euclid(1_000_000), i64::try_from(steps.step.as_millis()).unwrap_or(1));
     let steps = Steps { first_ms, last_ms: first_ms + step_ms * i64::from(steps.count - 1), step_ms };
     // A value must not outlast its step.
     let settings = Settings { lookback_ms: 1, ..Settings::default() };
     let watch = ctx.guard.for_series();
-    let engine = Engine { source: &Counted { ranges, steps }, watch: &watch, workers: &watch, settings: &settings };
+    let source = RangeResults { ranges: counts.iter().map(|counted| &counted.series[..]).collect(), first_ms, step_ms };
+    let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
     let evaluated = evaluate(&engine, &query, steps).map_err(refused)?;
     let series = match &evaluated.value {
         Value::Vector(points) => points.len(),
@@ -85,53 +82,4 @@ fn answered(
         )));
     }
     response::write(&promql::QueryOutput { warnings: reader.warnings, infos: Vec::new(), ..evaluated }, ctx.text())
-}
-
-/// The results of the range aggregations, as the metrics `_0`, `_1` and so on. Their series carry no name.
-struct Counted {
-    ranges: Vec<CountResult>,
-    steps: Steps,
-}
-
-impl Counted {
-    fn selected(&self, selection: &SeriesSelection) -> Option<&CountResult> {
-        let name = selection.matchers.iter().find(|matcher| *matcher.name == *NAME_LABEL)?;
-        let is_selected = |index: &usize| name.matches(&format!("_{index}"));
-        (0..self.ranges.len()).find(is_selected).map(|index| &self.ranges[index])
-    }
-}
-
-impl SeriesSource for Counted {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        let series = self.selected(selection).map_or(&[][..], |counted| &counted.series);
-        watch.worked(series.len())?;
-        Ok((0..).zip(series).map(|(place, (labels, _))| FoundSeries { labels: labels.clone(), place }).collect())
-    }
-
-    fn read(
-        &self,
-        selection: &SeriesSelection,
-        series: &[FoundSeries],
-        watch: &dyn QueryWatch,
-        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
-    ) -> Result<(), SeriesError> {
-        let Some(counted) = self.selected(selection) else { return Ok(()) };
-        let mut samples = Samples::default();
-        for (index, found) in series.iter().enumerate() {
-            let Some((_, values)) = usize::try_from(found.place).ok().and_then(|place| counted.series.get(place))
-            else {
-                continue;
-            };
-            watch.worked(values.len())?;
-            samples.clear();
-            for (step, value) in values {
-                let time_ms = self.steps.first_ms + i64::from(*step) * self.steps.step_ms;
-                if (selection.first_ms..=selection.last_ms).contains(&time_ms) {
-                    samples.push(time_ms, *value);
-                }
-            }
-            each(index, &samples)?;
-        }
-        Ok(())
-    }
 }

@@ -106,7 +106,7 @@ impl Request {
     }
 }
 
-fn time_of(text: &str) -> Option<Timestamp> {
+pub(crate) fn time_of(text: &str) -> Option<Timestamp> {
     if let Ok(whole) = text.parse::<i64>() {
         let is_seconds = (-NANOS_FROM..NANOS_FROM).contains(&whole);
         return Some(if is_seconds { Timestamp::from_seconds(whole) } else { Timestamp(whole) });

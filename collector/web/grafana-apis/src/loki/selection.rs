@@ -6,10 +6,9 @@ use api_core::query::{QueryContext, hold_regexes};
 use basics::ErrorClass;
 use executor::scanning::Stop;
 use executor::{
-    CountRequest, CountResult, CutShort, LinesRequest, QueryError, QueryGuard, SearchResult, SeriesGuard, Windows,
+    CountResult, CutShort, LinesRequest, QueryError, QueryGuard, RangeRequest, SearchResult, SeriesGuard, Windows,
 };
-use logql::limits::KEYS_PER_LABEL_MAX;
-use logql::{Grouping, Keys, LogQuery, Plan, Query, RangeFunction};
+use logql::{Grouping, LogQuery, Plan, Query, RangeFunction};
 use model::limits::REGEXES_MAX;
 use model::{QueryWatch, TimeRange};
 use record_store::Snapshot;
@@ -63,18 +62,8 @@ impl<'g> Reader<'g> {
     }
 
     pub(super) fn plan(&self, logs: &LogQuery, range: TimeRange) -> Result<Plan, ApiError> {
-        Ok(logs.plan(&self.keys(logs.stored_labels(), range)?))
-    }
-
-    fn keys(&self, labels: Vec<&str>, range: TimeRange) -> Result<Keys, ApiError> {
-        let keys = executor::label_keys(&self.snapshot, labels, range, self.guard).map_err(stopped)?;
-        if keys.has_too_many() {
-            return Err(invalid(format!(
-                "more than {KEYS_PER_LABEL_MAX} attribute keys map to the same label in this query; use \
-                 /api/v1/logs/search with the exact key"
-            )));
-        }
-        Ok(keys)
+        let keys = executor::label_keys(&self.snapshot, logs.stored_labels(), range, self.guard).map_err(stopped)?;
+        if keys.has_too_many() { Err(QueryError::TooManyKeys.into()) } else { Ok(logs.plan(&keys)) }
     }
 
     pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchResult, ApiError> {
@@ -85,33 +74,22 @@ impl<'g> Reader<'g> {
     }
 
     /// Computes a function over the lines of each window that are within `range`.
-    pub(super) fn count(
-        &mut self,
-        logs: &LogQuery,
-        function: RangeFunction,
-        grouping: &Grouping,
-        windows: Windows,
-        range: TimeRange,
-    ) -> Result<CountResult, ApiError> {
-        let mut labels = logs.stored_labels();
-        if let Grouping::By(names) = grouping {
-            labels.extend(names.iter().map(|name| &**name));
-        }
-        let keys = self.keys(labels, windows.range())?;
-        let mut plan = logs.plan(&keys);
-        if matches!(function, RangeFunction::Count | RangeFunction::Rate) {
-            plan.keep_steps_for_counting(grouping);
-        }
-        let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range };
-        let response = executor::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
-        self.note_missing(windows.range().intersect(range));
+    pub(super) fn count(&mut self, request: RangeRequest<'_>) -> Result<CountResult, ApiError> {
+        let response = executor::count_range(&self.snapshot, request, self.guard).map_err(refused)?;
+        self.note_missing(request.windows.range().intersect(request.range));
         self.note(response.cut_short);
         Ok(response)
     }
 
     /// The series that have lines in a range, each with their number.
     pub(super) fn series(&mut self, logs: &LogQuery, by: &Grouping, range: TimeRange) -> Result<CountResult, ApiError> {
-        self.count(logs, RangeFunction::Count, by, Windows::of(range), range)
+        self.count(RangeRequest {
+            logs,
+            grouping: by,
+            function: RangeFunction::Count,
+            windows: Windows::of(range),
+            range,
+        })
     }
 
     /// Charges memory until the response is written.
@@ -126,6 +104,11 @@ impl<'g> Reader<'g> {
         self.warnings.extend(lacks.text().filter(|warning| !self.warnings.contains(warning)));
     }
 
+    /// Adds the warning for a list that has more items than are shown.
+    pub(super) fn note_cut(&mut self, count: usize, limit: usize) {
+        self.warnings.extend((count > limit).then(|| format!("the list is cut: it shows {limit} of {count} items")));
+    }
+
     /// Adds the warning for a response that was cut short.
     pub(super) fn note(&mut self, cut_short: Option<CutShort>) {
         let warning = cut_short.map(|reason| format!("the result is incomplete: {}", explained(reason)));
@@ -137,8 +120,7 @@ impl<'g> Reader<'g> {
 fn refused(error: QueryError) -> ApiError {
     match error {
         QueryError::FilterTooLarge => invalid(format!(
-            "this query has too many conditions; at most {REGEXES_MAX} may be line filters, regular expressions, or \
-             tests whether a label is empty"
+            "this query has too many conditions; at most {REGEXES_MAX} may be regular expressions, or tests whether a label is empty"
         )),
         other => other.into(),
     }

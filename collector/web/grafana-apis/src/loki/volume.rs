@@ -119,6 +119,7 @@ fn volumes(
         let end = range.start.saturating_add(windows.step.saturating_mul(window + 1)).min(range.end);
         (end.0.div_euclid(1_000_000_000), bytes.to_string())
     };
+    reader.note_cut(volumes.len(), limit);
     let series = volumes.into_iter().take(limit);
     let series =
         series.map(|(metric, sums)| LokiVolumeOverTime { metric, values: sums.into_iter().map(sample).collect() });
@@ -136,10 +137,11 @@ fn sizes(
     windows: Windows,
     range: TimeRange,
 ) -> Result<(u64, CountResult), ApiError> {
-    let mut counted = reader.count(logs, RangeFunction::Count, grouping, windows, range)?;
+    let request = executor::RangeRequest { logs, grouping, function: RangeFunction::Count, windows, range };
+    let mut counted = reader.count(request)?;
     let lines = sum(&counted);
     if lines <= LOKI_EXACT_BYTES_LINES {
-        return Ok((lines, reader.count(logs, RangeFunction::Bytes, grouping, windows, range)?));
+        return Ok((lines, reader.count(executor::RangeRequest { function: RangeFunction::Bytes, ..request })?));
     }
     let plan = reader.plan(logs, range)?;
     let newest = reader.lines(&LinesRequest { plan: &plan, range, limit: LOKI_SAMPLE_LINES, is_forward: false })?;

@@ -114,14 +114,14 @@ pub(crate) async fn metadata(
 ) -> Result<BufferedResponse, PrometheusError> {
     let work = |ctx: &QueryContext<'_>, params: &Params| {
         let (limit, wanted) = (params.limit()?, params.text("metric"));
+        let families = ctx.tenant.into_iter().flat_map(|tenant| ctx.state.metrics.latest.families(tenant));
+        let mut families = families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name));
         let mut shown = MetadataByName::new();
-        if let Some(tenant) = ctx.tenant {
-            let families = ctx.state.metrics.latest.families(tenant).into_iter();
-            for family in families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name)).take(limit) {
-                shown.insert(family.name, [Metadata { r#type: family.kind, help: family.help, unit: family.unit }]);
-            }
+        for family in families.by_ref().take(limit) {
+            shown.insert(family.name, [Metadata { r#type: family.kind, help: family.help, unit: family.unit }]);
         }
-        response::data(ctx, shown)
+        let warning = families.next().map(|_| "results truncated due to limit".to_owned());
+        Ok(ctx.json(&response::Success::of(shown).warning(warning.into_iter().collect()))?)
     };
     run_query(&state, &access, "metadata", params, work).await
 }

@@ -7,11 +7,11 @@ use api_core::query::{QueryContext, add_query};
 use api_core::render::ServiceLabels;
 use api_core::response::BufferedResponse;
 use api_core::state::Routes;
-use executor::{SPANSET_SPANS_MAX, SpansetsRequest, TraceSummary};
+use executor::{MatchedSet, SPANSET_SPANS_MAX, SpansetsRequest, TraceSummary};
 use model::logfmt::{self, Word};
 use model::{
-    Amount, AmountKind, Comparison, Field, Filter, Record, RecordField, SpanId, SpanKind, SpanStatus, Term, TextTarget,
-    TraceFilter, TraceId, Value,
+    Amount, AmountKind, BinaryOperator, Comparison, Field, Filter, Record, RecordField, SpanExpr, SpanId, SpanKind,
+    SpanStatus, Spanset, Term, TextTarget, TraceId, Value,
 };
 use schemars::JsonSchema;
 use search_lang::traceql::{Attribute, Subject};
@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 /// The spans shown of each trace, as in Tempo.
 const SPANS_DEFAULT: usize = 3;
 /// A search compiles a filter to find candidates, to count matches and to check traces.
-const FILTER_COPIES: usize = 3;
+pub(super) const FILTER_COPIES: usize = 3;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -62,10 +62,10 @@ struct TempoTrace<'a> {
     root_trace_name: &'a str,
     start_time_unix_nano: Text<i64>,
     duration_ms: u32,
-    /// For older clients.
-    span_set: TempoSpanSet,
-    /// Always one, with the matches of all selectors.
-    span_sets: [TempoSpanSet; 1],
+    /// The first span set, for older clients.
+    span_set: Option<TempoSpanSet>,
+    /// One, unless the query has `by`.
+    span_sets: Vec<TempoSpanSet>,
     service_stats: BTreeMap<&'a str, TempoServiceStats>,
 }
 
@@ -73,6 +73,9 @@ struct TempoTrace<'a> {
 struct TempoSpanSet {
     spans: Vec<TempoSpan>,
     matched: u64,
+    /// The values of `by` and of aggregates.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    attributes: Vec<serde_json::Value>,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]
@@ -101,8 +104,19 @@ pub(super) fn declare(routes: &mut Routes) {
 
 fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedResponse, ApiError> {
     let query = set(params.q.as_ref()).map(|text| compile(ctx, text, FILTER_COPIES)).transpose()?;
-    let (mut parts, attributes) = query.map_or_else(Default::default, |query| (vec![query.filter], query.attributes));
-    parts.extend(set(params.tags.as_ref()).map(tags).transpose()?.into_iter().flatten());
+    if query.as_ref().is_some_and(|query| query.metric.is_some()) {
+        return Err(ApiError::parameter(
+            "q",
+            "this query makes series, not traces; send it to /tempo/api/metrics/query_range",
+        ));
+    }
+    let (mut parts, attributes) = query.map_or_else(Default::default, |query| (vec![query.spanset], query.attributes));
+    // Conditions on whole traces come first, and so see all spans.
+    let mut stages = Vec::new();
+    for condition in set(params.tags.as_ref()).map(tags).transpose()?.into_iter().flatten() {
+        let list = if matches!(condition, SpanExpr::Matches(_)) { &mut parts } else { &mut stages };
+        list.push(Spanset::Select(condition));
+    }
     for (name, text, comparison) in [
         ("minDuration", &params.min_duration, Comparison::GreaterOrEqual),
         ("maxDuration", &params.max_duration, Comparison::LessOrEqual),
@@ -111,14 +125,13 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
         let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
         let amount = amount
             .ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 100ms or 1.5s")))?;
-        #[expect(clippy::cast_possible_truncation, reason = "it saturates after 292 years")]
-        parts.push(TraceFilter::Duration(comparison, amount.quantity as i64));
+        let (operator, limit) =
+            (BinaryOperator::Compare(comparison), SpanExpr::Constant(Value::Double(amount.quantity)));
+        stages.push(Spanset::Test(SpanExpr::binary(SpanExpr::TraceDuration, operator, limit)));
     }
-    if set(params.q.as_ref()).is_none() && !parts.iter().any(|part| matches!(part, TraceFilter::Spans(_))) {
-        parts.push(TraceFilter::Spans(Filter::All));
-    }
+    stages.extend(parts.into_iter().reduce(|left, right| Spanset::And(Box::new(left), Box::new(right))));
     let request = SpansetsRequest {
-        filter: TraceFilter::And(parts),
+        query: Spanset::Pipeline(stages),
         range: range_of(ctx, params.start.as_ref(), params.end.as_ref())?,
         limit: count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?,
         spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
@@ -127,13 +140,13 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
     let metrics = progress(ctx, response.traces.len(), response.cut_short)?;
     // One trace at a time, because a query may name a long attribute of a resource for each span.
     let mut text = ctx.text();
-    let labels = ServiceLabels::of(response.traces.iter().flat_map(|(_, spans)| spans));
-    let traces = response.traces.iter().map(|(trace, spans)| shown(trace, spans, &attributes, &labels));
+    let labels = ServiceLabels::of(response.traces.iter().flat_map(|(_, sets)| sets).flat_map(|set| &set.spans));
+    let traces = response.traces.iter().map(|(trace, sets)| shown(trace, sets, &attributes, &labels));
     api_core::response::put_list(&mut text, r#"{"traces":["#, traces)?;
     Ok(text.finish(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
 }
 
-fn tags(text: &str) -> Result<Vec<TraceFilter>, ApiError> {
+fn tags(text: &str) -> Result<Vec<SpanExpr>, ApiError> {
     let mut parts = Vec::new();
     let read = (text.len() <= search_lang::limits::TEXT_BYTES_MAX).then(|| {
         logfmt::walk(text, &mut |key, value| {
@@ -144,12 +157,12 @@ fn tags(text: &str) -> Result<Vec<TraceFilter>, ApiError> {
             });
         })
     });
-    read.flatten()
-        .map(|()| parts)
-        .ok_or_else(|| ApiError::parameter("tags", r#"tags must have the form name=value name="a value""#))
+    read.flatten().map(|()| parts).filter(|parts| parts.len() <= search_lang::limits::PIPE_ITEMS_MAX).ok_or_else(|| {
+        ApiError::parameter("tags", r#"tags must be up to 64 pairs of the form name=value name="a value""#)
+    })
 }
 
-fn tag(key: &str, value: &str) -> TraceFilter {
+fn tag(key: &str, value: &str) -> SpanExpr {
     let contains = |field: Field| {
         let term = Term { text: value.into(), is_open_start: true, is_open_end: true };
         // Only a whole value finds a service by its name with its namespace.
@@ -161,19 +174,21 @@ fn tag(key: &str, value: &str) -> TraceFilter {
     };
     let status = Field::Record(RecordField::Status);
     match (super::tags::named_in_v1(key).subject, (key, value)) {
-        (_, ("error", "true")) => TraceFilter::Spans(Filter::Equals { field: status, value: "error".into() }),
+        (_, ("error", "true")) => SpanExpr::Matches(Filter::Equals { field: status, value: "error".into() }),
         (Subject::Span(field), (_, "unset")) if field == status => {
-            TraceFilter::Spans(Filter::Not(Box::new(Filter::Exists(status))))
+            SpanExpr::Matches(Filter::Not(Box::new(Filter::Exists(status))))
         }
-        (Subject::Span(field), _) => TraceFilter::Spans(contains(field)),
-        (Subject::Root(field), _) => TraceFilter::Root(contains(field)),
-        (Subject::TraceDuration | Subject::NestedSetParent, _) => TraceFilter::Or(Vec::new()),
+        (Subject::Span(field), _) => SpanExpr::Matches(contains(field)),
+        (Subject::Root(field), _) => SpanExpr::RootMatches(contains(field)),
+        (Subject::TraceDuration | Subject::ChildCount | Subject::NestedSetParent, _) => {
+            SpanExpr::Matches(Filter::Or(Vec::new()))
+        }
     }
 }
 
 fn shown<'a>(
     trace: &'a TraceSummary,
-    spans: &[Record],
+    sets: &[MatchedSet],
     attributes: &[Attribute],
     labels: &ServiceLabels,
 ) -> TempoTrace<'a> {
@@ -187,7 +202,11 @@ fn shown<'a>(
             .filter_map(|of| Some(attribute(&of.key, &value_of(record, &of.subject, labels)?)))
             .collect(),
     };
-    let span_set = TempoSpanSet { spans: spans.iter().map(span).collect(), matched: trace.matched };
+    let span_set = |set: &MatchedSet| TempoSpanSet {
+        spans: set.spans.iter().map(span).collect(),
+        matched: set.matched,
+        attributes: set.attributes.iter().map(|(name, value)| label(name, value)).collect(),
+    };
     let root = trace.root.as_ref().or(trace.first.as_ref());
     let stats = trace
         .services
@@ -199,10 +218,15 @@ fn shown<'a>(
         root_trace_name: root.map_or("", |root| &root.name),
         start_time_unix_nano: Text(trace.start.0),
         duration_ms: u32::try_from(trace.end.since(trace.start).as_millis()).unwrap_or(u32::MAX),
-        span_sets: [span_set.clone()],
-        span_set,
+        span_set: sets.first().map(span_set),
+        span_sets: sets.iter().map(span_set).collect(),
         service_stats: stats.collect(),
     }
+}
+
+/// A name and a value as in OTLP's JSON. Tempo writes a missing value as `nil`.
+pub(super) fn label(name: &str, value: &Value) -> serde_json::Value {
+    if *value == Value::Empty { attribute(name, &Value::Str("nil".into())) } else { attribute(name, value) }
 }
 
 /// `None` also for what every span or trace of the response shows anyway.
@@ -214,6 +238,7 @@ fn value_of(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Optio
             let in_lists = || model::path::in_entries(&record.attributes, key).first().copied();
             return record.attribute(key).or_else(in_lists).cloned();
         }
+        Field::Scoped(scope, key) => return scope.values(record, key).first().copied().cloned(),
         Field::Service => labels.get(stream).or(stream.service())?.to_owned(),
         Field::ScopeName => stream.scope_name.to_string(),
         Field::Record(RecordField::ScopeVersion) => stream.scope_version.to_string(),

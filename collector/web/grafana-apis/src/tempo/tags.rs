@@ -14,7 +14,7 @@ use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use executor::{Cell, CutShort, FieldsRequest, PipelineRequest, PipelineRows};
 use insights::ServicesRequest;
-use model::{AddedAttribute, Field, Filter, Pipe, RecordField, SpanKind, SpanStatus, TimeRange, TraceFilter, Value};
+use model::{AddedAttribute, Field, Filter, Pipe, RecordField, SpanKind, SpanStatus, TimeRange, Value};
 use schemars::JsonSchema;
 use search_lang::traceql::{Attribute, INTRINSICS, Subject};
 use serde::{Deserialize, Serialize};
@@ -131,8 +131,8 @@ pub(super) fn named_in_v1(key: &str) -> Attribute {
 }
 
 fn selection(ctx: &QueryContext<'_>, params: &TagParams) -> Result<(Filter, TimeRange), ApiError> {
-    let filter = match set(params.q.as_ref()).map(|text| compile(ctx, text, 1).map(|query| query.filter)) {
-        Some(Ok(TraceFilter::Spans(filter))) => filter,
+    let filter = match set(params.q.as_ref()).map(|text| compile(ctx, text, 1).map(|query| query.spanset)) {
+        Some(Ok(model::Spanset::Select(model::SpanExpr::Matches(filter)))) => filter,
         Some(Err(error)) if error.class().is_retryable() => return Err(error),
         Some(_) | None => Filter::All,
     };
@@ -175,10 +175,11 @@ fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError>
     sampled.difference(&of_senders).filter_map(|key| scoped(key)).for_each(|(scope, key)| add(scope, key));
     INTRINSICS.into_iter().chain(["traceDuration"]).for_each(|name| add("intrinsic", name));
     let shown = SCOPES.into_iter().filter(|name| wanted.is_none_or(|wanted| wanted == *name));
+    let is_cut = shown.clone().filter_map(|name| scopes.get(name)).any(|tags| tags.len() > limit.min(FIELDS_MAX - 1));
     let shown = shown
         .filter_map(|name| Some(TempoScope { name, tags: scopes.remove(name)?.into_iter().take(limit).collect() }));
     let scopes: Vec<TempoScope> = shown.collect();
-    Ok(Scopes { metrics: progress(ctx, scopes.len(), sample.cut_short)?, scopes })
+    Ok(Scopes { metrics: progress(ctx, scopes.len(), sample.cut_short)?.cut_if(is_cut), scopes })
 }
 
 /// The scope of one of our fields, and its key there; `None` for what is no attribute in TraceQL.
@@ -198,17 +199,22 @@ fn values(ctx: &QueryContext<'_>, attribute: &Attribute, params: &TagParams) -> 
     let (mut found, cut_short) = match &attribute.subject {
         Subject::Span(Field::Record(RecordField::Status)) => (keywords(&SpanStatus::ALL.map(status_name)), None),
         Subject::Span(Field::Record(RecordField::Kind)) => (keywords(&SpanKind::ALL.map(kind_name)), None),
-        Subject::Span(Field::Record(RecordField::Duration)) | Subject::TraceDuration | Subject::NestedSetParent => {
-            (Vec::new(), None)
-        }
-        Subject::Span(field) => stored_values(ctx, field, (filter, range), limit)?,
+        Subject::Span(Field::Record(RecordField::Duration))
+        | Subject::TraceDuration
+        | Subject::ChildCount
+        | Subject::NestedSetParent => (Vec::new(), None),
+        Subject::Span(field) => stored_values(ctx, field, (filter, range), limit + 1)?,
         Subject::Root(field) => {
             let is_root = Filter::Not(Box::new(Filter::Exists(Field::Record(RecordField::ParentSpanId))));
-            stored_values(ctx, field, (is_root, range), limit)?
+            stored_values(ctx, field, (is_root, range), limit + 1)?
         }
     };
+    let is_cut = found.len() > limit;
     found.truncate(limit);
-    Ok(Values { metrics: progress(ctx, found.len(), cut_short)?, tag_values: found.into_iter().collect() })
+    Ok(Values {
+        metrics: progress(ctx, found.len(), cut_short)?.cut_if(is_cut),
+        tag_values: found.into_iter().collect(),
+    })
 }
 
 fn stored_values(

@@ -1,6 +1,7 @@
 use super::*;
-use crate::notifier::tests::{evaluated, group, news};
-use crate::notifier::{UnsentAlerts, retry_after, without_secrets};
+use crate::notifier::tests::news;
+use crate::notifier::{retry_after, without_secrets};
+use model::LabelSet;
 use serde_json::{Value, json};
 
 const URL: &str = "https://o.example";
@@ -107,44 +108,6 @@ fn a_template_gets_fewer_alerts_when_its_result_is_too_long() {
     let body =
         templated(r#"["{{ range .Alerts }}{{ .Labels.job }}{{ end }}", {{ .TruncatedAlerts }}]"#).of(&alerts, URL);
     assert_eq!(serde_json::from_str::<Value>(&body.unwrap()).unwrap()[1], 150);
-}
-
-#[test]
-fn a_chat_hears_of_changes_and_reminders_and_not_of_each_resend() {
-    let chat = Chat {
-        url: Secret::new(URL.to_owned()),
-        body: ready("slack").1,
-        labels: LabelSet::default(),
-        repeat_interval: Duration::from_secs(3_600),
-        send_resolved: true,
-    };
-    let heard = |chat: &Chat| {
-        let (mut group, mut unsent, mut heard) = (group(), UnsentAlerts::default(), Vec::new());
-        for minute in 1..200 {
-            let jobs: &[&str] = match minute {
-                ..10 => &["cart"],
-                10..100 => &["cart", "stock"],
-                _ => &[],
-            };
-            unsent.add(&evaluated(&mut group, minute, jobs), Some(chat));
-            heard.extend(Some((minute, std::mem::take(&mut unsent.alerts).len())).filter(|(_, count)| *count > 0));
-        }
-        heard
-    };
-    assert_eq!(heard(&chat), [(1, 1), (10, 2), (70, 2), (100, 2)]);
-
-    // Two rules have an alert with the same labels.
-    let (mut groups, mut unsent, mut minutes) = ([group(), group()], UnsentAlerts::default(), Vec::new());
-    for minute in 1..30 {
-        for (group, begin) in groups.iter_mut().zip([1, 5]).filter(|(_, begin)| minute >= *begin) {
-            unsent.add(&evaluated(group, minute, &["cart"]), Some(&chat));
-            minutes.extend(unsent.alerts.pop_first().map(|_| (minute, begin)));
-        }
-    }
-    assert_eq!(minutes, [(1, 1), (5, 5)]);
-
-    let labels = LabelSet::new(vec![("job".into(), "stock".into())]);
-    assert_eq!(heard(&Chat { labels, send_resolved: false, ..chat }), [(10, 1), (70, 1)]);
 }
 
 #[test]

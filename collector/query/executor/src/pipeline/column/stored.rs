@@ -52,7 +52,7 @@ impl<'a> Column<'a> {
             (Field::Record(RecordField::ParentSpanId), Some(spans)) => {
                 ids(spans.parent_span_ids(), rows, CellRef::SpanId)
             }
-            (Field::Record(_), _) => Column::constant(None, rows.len()),
+            (Field::Record(_) | Field::Scoped(..), _) => Column::constant(None, rows.len()),
         }
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::tests::fixture::{NOW, guard_of, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
-use crate::{Cell, pipeline, pipeline_with_late};
+use crate::{ArrivalCursor, Cell, RuleRequest, pipeline, rule_pipeline};
 use basics::Timestamp;
 use model::{Record, Value};
 
@@ -24,6 +24,32 @@ fn request(query: &str, range: TimeRange) -> PipelineRequest {
     PipelineRequest { filter, pipes, range, rows_max: 100, now: NOW }
 }
 
+fn windows(first: PipelineRequest, step_seconds: u64, count: u32) -> SlidingRequest {
+    let step = Duration::from_secs(step_seconds);
+    SlidingRequest { first, step, count, arrivals: Arrivals::All, group_retention: Duration::ZERO }
+}
+
+fn of_rule(pipeline: PipelineRequest) -> RuleRequest {
+    RuleRequest { pipeline, arrivals: Arrivals::All, expected_groups: Vec::new(), groups_max: 10 }
+}
+
+/// Cells with spaces between them, and rows with commas.
+fn shown(rows: &PipelineRows) -> String {
+    let PipelineRows::Table { rows, .. } = rows else { panic!("a table is expected") };
+    let cell = |cell: &Cell| if let Cell::Value(value) = cell { value.to_string() } else { "-".to_owned() };
+    rows.iter().map(|row| row.iter().map(cell).collect::<Vec<_>>().join(" ")).collect::<Vec<_>>().join(", ")
+}
+
+fn slid(snapshot: &Snapshot, input: &SlidingRequest) -> Vec<String> {
+    let mut found = Vec::new();
+    let cut_short = sliding(snapshot, input, &unlimited_guard(), &mut |rows| {
+        found.push(shown(rows));
+        true
+    });
+    assert_eq!(cut_short.unwrap(), None);
+    found
+}
+
 #[test]
 fn each_window_has_the_result_of_its_own_query() {
     let window = |start: u64| TimeRange { start: second(start), end: second(start + 25) };
@@ -35,7 +61,7 @@ fn each_window_has_the_result_of_its_own_query() {
             "| stats sum(took) as all by route | sort all desc | limit 1",
             "| stats count() as n by route | where n > 2 | stats rate(), max(n)",
         ] {
-            let input = SlidingRequest { first: request(query, window(0)), step: Duration::from_secs(10), count: 17 };
+            let input = windows(request(query, window(0)), 10, 17);
             let mut found = Vec::new();
             let cut_short = sliding(&snapshot, &input, &unlimited_guard(), &mut |rows| {
                 found.push(format!("{rows:?}"));
@@ -52,29 +78,55 @@ fn each_window_has_the_result_of_its_own_query() {
 #[test]
 fn a_scan_that_is_cut_short_answers_no_window() {
     let first = request("| stats count()", TimeRange { start: second(0), end: second(60) });
-    let input = SlidingRequest { first, step: Duration::from_secs(60), count: 3 };
+    let input = windows(first, 60, 3);
     let cut_short = sliding(&snapshot_of(&records()), &input, &guard_of(0, 1 << 30), &mut |_| panic!("no rows"));
     assert_eq!(cut_short.unwrap(), Some(CutShort::Deadline));
 }
 
 #[test]
-fn records_before_the_range_count_if_they_arrived_after_a_sequence() {
-    let range = TimeRange { start: second(130), end: second(140) };
+fn records_are_selected_by_when_they_arrived() {
+    let range = TimeRange { start: second(0), end: second(140) };
     for snapshot in [snapshot_of(&records()), sealed_snapshot_of(&records())] {
-        let count = |late_after: Option<u64>| {
-            let late_after = late_after.map(|after| crate::ArrivalCursor::after(model::CollectorId(0), after));
-            let result = pipeline_with_late(
-                &snapshot,
-                &request("| stats count()", range),
-                late_after.as_ref(),
-                &unlimited_guard(),
-            );
-            let PipelineRows::Table { mut rows, .. } = result.unwrap().rows else { panic!("a table is expected") };
-            rows.remove(0).remove(0)
-        };
-        // The records have consecutive sequences. Those after the range never count.
-        let newest = crate::ArrivalCursor::at_end(&snapshot, None).unwrap().after[&model::CollectorId(0)];
-        let counts = [None, Some(newest), Some(newest - 20), Some(newest - 21), Some(newest - 35)].map(count);
-        assert_eq!(counts, [10, 10, 10, 11, 25].map(|count| Cell::Value(Value::Int(count))));
+        // The records have consecutive sequences, so the last 25 are those from second 125 on.
+        let newest = ArrivalCursor::at_end(&snapshot, None).unwrap().after[&model::CollectorId(0)];
+        let cursor = ArrivalCursor::after(model::CollectorId(0), newest - 25);
+        for (arrivals, count) in [
+            (Arrivals::All, "70"),
+            (Arrivals::After(cursor.clone()), "15"),
+            (Arrivals::WithoutLate(cursor, second(131)), "64"),
+        ] {
+            let input = RuleRequest { arrivals: arrivals.clone(), ..of_rule(request("| stats count()", range)) };
+            assert_eq!(shown(&rule_pipeline(&snapshot, &input, &unlimited_guard()).unwrap().pipeline.rows), count);
+            assert_eq!(slid(&snapshot, &SlidingRequest { arrivals, ..windows(input.pipeline, 1, 1) }), [count]);
+        }
     }
+}
+
+#[test]
+fn a_number_and_its_text_are_one_group_before_their_count_is_compared() {
+    let record = |status| {
+        let mut record = record_with(&[("status", status), ("took", Value::Int(2))]);
+        record.position.time = second(1);
+        record
+    };
+    let records = [Value::Int(500), text("500"), Value::Double(500.0), Value::Int(404), text("0500")].map(record);
+    let query = "| stats count() as n, sum(took) by status | where n > 2 status >= 500";
+    let input = of_rule(request(query, TimeRange { start: second(0), end: second(10) }));
+    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+        let result = rule_pipeline(&snapshot, &input, &unlimited_guard()).unwrap();
+        assert_eq!((&*shown(&result.pipeline.rows), result.groups.len()), ("\"500\" 3 6", 3));
+        assert_eq!(slid(&snapshot, &windows(input.pipeline.clone(), 1, 1)), ["\"500\" 3 6"]);
+    }
+}
+
+#[test]
+fn a_group_without_records_counts_zero_while_it_is_expected() {
+    let query = "route=\"/a\" | stats count() as n by route | where n < 1";
+    let first = request(query, TimeRange { start: second(50), end: second(60) });
+    let snapshot = snapshot_of(&records());
+    let input = RuleRequest { expected_groups: vec![vec!["/a".into()], vec!["".into()]], ..of_rule(first.clone()) };
+    let result = rule_pipeline(&snapshot, &input, &unlimited_guard()).unwrap();
+    assert_eq!((&*shown(&result.pipeline.rows), result.groups.len()), ("\"/a\" 0, - 0", 0));
+    let input = SlidingRequest { group_retention: Duration::from_secs(20), ..windows(first, 10, 4) };
+    assert_eq!(slid(&snapshot, &input), ["\"/a\" 0", "\"/a\" 0", "", ""], "its last record is at second 48");
 }

@@ -1,9 +1,14 @@
 //! Finds out how long the records of a part are kept, when rules give them different retentions.
 
+use super::PartStore;
+use crate::batch::Batch;
 use crate::layout::Layout;
+use crate::limits::FAILED_TRACE_REACH;
+use crate::manifest::PartEntry;
 use crate::part::{Part, PartError, keeps_of};
-use crate::retention::{PartExpiry, RetentionClass, TenantRetention};
+use crate::retention::{FailedTraces, PartExpiry, RetentionClass, TenantRetention};
 use basics::{ErrorClass, Timestamp, error_chain, ignore_error};
+use model::{Level, Severity, TimeRange};
 
 /// Reads the part's rollup, whose times are only bounds. `None` when it has not counted all records.
 pub(super) fn estimate(layout: &Layout, part: &Part, retention: &TenantRetention<'_>) -> Option<PartExpiry> {
@@ -22,7 +27,54 @@ pub(super) fn estimate(layout: &Layout, part: &Part, retention: &TenantRetention
             }
         }
     }
+    if layout.has_whole_traces() && retention.depends_on_level() {
+        // Any span may belong to a trace that failed in another part.
+        let classes: Vec<_> = expiry.classes().collect();
+        classes
+            .into_iter()
+            .for_each(|(_, class)| expiry.add(retention.longest(), RetentionClass { records: 0, ..class }));
+    }
     Some(expiry)
+}
+
+/// Finds the traces that failed around the time of a part. `None` when that changes no retention. Damaged parts are left out.
+pub(super) fn failed_traces(
+    store: &PartStore,
+    entry: &PartEntry,
+    retention: &TenantRetention<'_>,
+) -> Result<Option<FailedTraces>, String> {
+    let layout = store.layout();
+    if !layout.has_whole_traces() || !retention.depends_on_level() {
+        return Ok(None);
+    }
+    let TimeRange { start, end } = entry.extent();
+    let around =
+        TimeRange { start: start.saturating_sub(FAILED_TRACE_REACH), end: end.saturating_add(FAILED_TRACE_REACH) };
+    let is_near = |extent: TimeRange| !extent.intersect(around).is_empty();
+    let (snapshot, mut failed) = (store.snapshot(entry.tenant), FailedTraces::new());
+    let mut add = |batch: &Batch| {
+        let is_failed = |(_, severity): &(usize, &u8)| Severity(**severity).level() >= Some(Level::Error);
+        let mut rows = layout.severities(batch).iter().enumerate().filter(is_failed).peekable();
+        if rows.peek().is_some() {
+            let (ids, keeps) = (layout.trace_ids(batch), keeps_of(layout, batch, retention));
+            rows.filter(|(row, _)| ids[*row] != [0; 16]).for_each(|(row, _)| failed.add(&ids[row], keeps[row]));
+        }
+    };
+    let check = |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(error_chain(error)) };
+    snapshot.batches().filter(|batch| is_near(batch.extent())).for_each(|batch| add(batch));
+    for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
+        match part.part().groups() {
+            Err(error) => check(&error)?,
+            Ok(groups) => {
+                for group in groups.into_iter().filter(|group| is_near(group.extent())) {
+                    let batch = group.open();
+                    add(&batch);
+                    batch.damage().map_or(Ok(()), check)?;
+                }
+            }
+        }
+    }
+    Ok(Some(failed))
 }
 
 /// Reads the time, stream and severity of each record.

@@ -5,7 +5,7 @@ import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
 import type { Labels, Line } from '../../components/lines';
 import { width, widthMs } from '../../components/scale';
-import { limitOf } from './limit';
+import { isExpression, limitOf } from './limit';
 
 export type Alerting = Schemas['Alerting'];
 export type Alert = Alerting['alerts'][number];
@@ -66,7 +66,7 @@ export interface Curves {
 /** What a rule measures, on both sides of its limit: for one alert, or for all of its series. */
 export async function curves(rule: Rule, alert: Alert | undefined, range: Range, signal: AbortSignal): Promise<Curves> {
   const [query, own] = [limitOf(rule)?.measured ?? rule.query, ownLabels(rule, alert)];
-  if (rule.signal !== 'metrics') {
+  if (rule.signal === 'logs' || rule.signal === 'spans') {
     const labels = alert && JSON.stringify(Object.fromEntries(own));
     return get(
       '/api/v1/alerting/curves',
@@ -85,7 +85,7 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
   const [end, steps] = [Math.ceil(range.end / 1000), Math.floor((range.end - range.start) / 1000 / step)];
   const times = Array.from({ length: steps + 1 }, (_, index) => end - (steps - index) * step);
   const { data } = (await getJson(
-    '/api/v1/query_range',
+    rule.signal === 'logql' ? '/loki/api/v1/query_range' : '/api/v1/query_range',
     { query: narrowed(query, own), start: times[0], end, step, limit: DRAWN },
     signal,
   )) as { data: { result: { metric: Labels; values?: [number, string][] }[] } };
@@ -123,7 +123,7 @@ export async function past(
     alert: `limit${index}`,
     for: ms(rule.for_seconds),
     keep_firing_for: ms(rule.keep_firing_seconds),
-    ...(rule.signal === 'metrics'
+    ...(isExpression(rule.signal)
       ? { expr: narrowed(query, own) }
       : { search: query, signal: rule.signal, window: ms(rule.window_seconds ?? 300) }),
   }));

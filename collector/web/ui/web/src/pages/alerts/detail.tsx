@@ -20,7 +20,7 @@ import { text } from './texts';
 import { Would } from './would';
 
 const NONE: never[] = [];
-const PAGES = { metrics: '/metrics', logs: '/logs', spans: '/traces' };
+const PAGES = { metrics: '/metrics', logql: '/logs', logs: '/logs', spans: '/traces' };
 
 export function Detail({
   alert,
@@ -43,12 +43,10 @@ export function Detail({
   const within = range();
   const found = useLoad(service ? JSON.stringify(within) : null, (signal) => findings(within, signal));
   const fault = lasting(found.value?.faults.filter((one) => one.service === service));
+  const query = rule.signal === 'metrics' ? (limitOf(rule)?.measured ?? rule.query) : pipes(rule.query).query;
+  // The Logs page does not take LogQL.
   const evidence =
-    alert?.link ??
-    href(PAGES[rule.signal], {
-      ...carried(),
-      q: rule.signal === 'metrics' ? (limitOf(rule)?.measured ?? rule.query).trim() : pipes(rule.query).query.trim(),
-    });
+    alert?.link ?? href(PAGES[rule.signal], { ...carried(), q: rule.signal === 'logql' ? '' : query.trim() });
   const minutes = alert ? toIncident({ since: alert.since, until: null }, { start: 0, end: Date.now() }) : {};
   const head = alert ? `${rule.name}, ${text().since(`${written(Date.parse(alert.since))} (${zone()})`)}` : rule.name;
   const copied = [

@@ -78,6 +78,9 @@ function ofSearch(query: string): Limit | null {
   };
 }
 
+/** Whether a rule with this signal has an `expr`. LogQL has the operators of PromQL. */
+export const isExpression = (signal: string) => signal === 'metrics' || signal === 'logql';
+
 const HUMANIZED = { humanizePercentage: 'share', humanizeDuration: 'seconds', humanize1024: 'bytes' } as const;
 
 /** The way in which the rule's annotations write its value tells its unit. */
@@ -91,7 +94,7 @@ export function limitOf({
   annotations?: Record<string, string>;
 }): Limit | null {
   if (query.length > LENGTH_MAX) return null;
-  const limit = signal === 'metrics' ? ofPromql(query) : ofSearch(query);
+  const limit = isExpression(signal) ? ofPromql(query) : ofSearch(query);
   const texts = Object.values(annotations).join(' ').replace(/\s+/g, '');
   const kind = Object.entries(HUMANIZED).find(
     ([name]) => texts.includes(`$value|${name}`) || texts.includes(`${name}$value`),

@@ -194,8 +194,8 @@ export default function Ingest() {
 }
 
 const total = (reasons: Record<string, number>) => Object.values(reasons).reduce((all, one) => all + one, 0);
-/** Records that a rule dropped are not lost. */
-const lostOf = ({ dropped }: Account) => total(dropped) - (dropped['rule'] ?? 0);
+/** Records that a rule dropped, and copies of stored spans, are not lost. */
+const lostOf = ({ dropped }: Account) => total(dropped) - (dropped['rule'] ?? 0) - (dropped['duplicate'] ?? 0);
 const sum = (accounts: Account[], of: (account: Account) => number) =>
   accounts.reduce((all, account) => all + of(account), 0);
 

@@ -27,15 +27,17 @@ interface Part {
   relation: 'asked' | 'before' | 'after';
   duration_nano: number;
   steps: Step[];
+  has_more: boolean;
   cut_short: string | null;
 }
 
 export function Journey({ id }: { id: string }) {
-  const { value, error, again } = useLoad(
+  const { value: journey, error, again } = useLoad(
     `journey ${id}`,
-    async (signal) => ((await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces,
+    async (signal) => (await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[]; has_more: boolean },
   );
-  if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
+  if (!journey) return error ? <ErrorNotice error={error} again={again} /> : null;
+  const value = journey.traces;
   return (
     <>
       {value.map((part) => (
@@ -62,6 +64,8 @@ export function Journey({ id }: { id: string }) {
           </tbody>
         </table>
       ))}
+      {value.some((part) => part.has_more) && <p class="cut missing">{text().journeyCut}</p>}
+      {journey.has_more && <p class="cut missing">{text().moreLinked}</p>}
       {value.find((part) => part.cut_short) && (
         <PartialNotice reason={value.find((part) => part.cut_short)?.cut_short ?? ''} onward={again} />
       )}

@@ -5,6 +5,8 @@ export const text = texts({
   en: {
     journey: 'Journey',
     journeyOf: 'Step',
+    journeyCut: 'A trace is too large to summarise in full.',
+    moreLinked: 'More traces are linked than are shown.',
     ownTime: 'Self time',
     ofWhole: 'Share',
     calls: (count: string) => `${count} calls`,
@@ -71,6 +73,8 @@ export const text = texts({
   ko: {
     journey: '요청 경로',
     journeyOf: '단계',
+    journeyCut: '트레이스가 너무 커서 일부만 요약했습니다.',
+    moreLinked: '표시된 것보다 연결된 트레이스가 더 많습니다.',
     ownTime: '자체 시간',
     ofWhole: '비중',
     calls: (count: string) => `${count}회`,

@@ -1,0 +1,243 @@
+//! Decides when a webhook or a chat is notified of a group of alerts, as a route of Alertmanager does.
+//!
+//! Rules resend their alerts every minute, because Alertmanager expects that. A [`Router`] passes on only the news.
+//!
+//! Always true:
+//! - a receiver hears of an alert when it fires, after each `repeat_interval`, and once when it ends;
+//! - a message has every firing alert of its group, whichever rule raised it;
+//! - an alert that ends before its group's first message is never announced.
+//!
+//! Start at [`Router::select`].
+
+use super::AlertBatch;
+use crate::silences::millis;
+use crate::tenant_label::TENANT_LABEL;
+use model::LabelSet;
+use rules::{Alert, AlertState};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+/// Alerts that are remembered for each receiver. It hears of further ones each time that they are resent.
+const ALERTS_MAX: usize = 100_000;
+/// An alert is remembered this long after its validity, which allows for a slow evaluation.
+const FORGET_AFTER_MS: i64 = 3_600_000;
+/// In `group_by`, it stands for all labels.
+const ALL_LABELS: &str = "...";
+
+/// Which alerts a receiver gets, and how often. The names are Alertmanager's.
+#[derive(Debug, Clone)]
+pub struct Route {
+    /// It gets only alerts that have these labels.
+    pub labels: LabelSet,
+    /// Alerts with equal values of these labels share a message. Those of two tenants never do.
+    pub group_by: Vec<String>,
+    /// How long the first message of a group waits for more alerts.
+    pub group_wait: Duration,
+    /// The shortest time between two messages of a group.
+    pub group_interval: Duration,
+    /// After this time it is reminded of an alert that still fires.
+    pub repeat_interval: Duration,
+    /// Whether it is told about the end of an alert.
+    pub send_resolved: bool,
+}
+
+impl Default for Route {
+    fn default() -> Route {
+        Route {
+            labels: LabelSet::default(),
+            group_by: vec!["alertname".to_owned()],
+            group_wait: Duration::ZERO,
+            group_interval: Duration::ZERO,
+            repeat_interval: Duration::from_secs(4 * 3_600),
+            send_resolved: true,
+        }
+    }
+}
+
+impl Route {
+    pub(super) fn takes(&self, labels: &LabelSet) -> bool {
+        self.labels.iter().all(|(name, value)| labels.get(name) == &**value)
+    }
+
+    /// The labels of an alert's group.
+    pub(super) fn group_of(&self, labels: &LabelSet) -> LabelSet {
+        let is_kept =
+            |name: &str| name == TENANT_LABEL || self.group_by.iter().any(|by| by == name || by == ALL_LABELS);
+        LabelSet::new(labels.iter().filter(|(name, _)| is_kept(name)).cloned().collect())
+    }
+}
+
+/// The fingerprint of an alert, and when it fired. Two rules may have alerts with the same labels at once.
+pub(super) type AlertKey = (u64, i64);
+
+/// A state of an alert that was passed on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Notice {
+    pub(super) is_resolved: bool,
+    /// The time of the evaluation that sent it.
+    pub(super) sent_ms: i64,
+}
+
+/// What one receiver has been told, or is about to be.
+#[derive(Default)]
+pub(super) struct Router {
+    pub(super) route: Route,
+    alerts: BTreeMap<AlertKey, Known>,
+    /// The groups that have firing or waiting alerts.
+    groups: BTreeMap<LabelSet, Group>,
+}
+
+#[derive(Default)]
+struct Known {
+    queued: Option<Notice>,
+    delivered: Option<Notice>,
+    /// Unless the rules resend it before. `None` until the first news after a restart.
+    forget_ms: Option<i64>,
+}
+
+struct Group {
+    /// The newest state of each alert that fires and is not silenced, and until when that state is valid.
+    firing: BTreeMap<AlertKey, (Alert, i64)>,
+    /// Its next message is not sent before.
+    due: Instant,
+    /// No message of it was delivered yet.
+    is_new: bool,
+}
+
+/// What some news mean for the queue of a receiver.
+#[derive(Default)]
+pub(super) struct Selected {
+    pub(super) to_send: Vec<Alert>,
+    /// They ended within `group_wait`.
+    pub(super) withdrawn: Vec<LabelSet>,
+}
+
+impl Router {
+    /// `delivered` is what the receiver was told before a restart.
+    pub(super) fn new(route: Route, delivered: Vec<(AlertKey, Notice)>) -> Router {
+        let known = |notice| Known { queued: Some(notice), delivered: Some(notice), forget_ms: None };
+        let alerts = delivered.into_iter().map(|(key, notice)| (key, known(notice))).collect();
+        Router { route, alerts, groups: BTreeMap::new() }
+    }
+
+    /// The alerts that are news to the receiver, and the firing ones of their groups.
+    pub(super) fn select(&mut self, news: &AlertBatch, now: Instant) -> Selected {
+        let Some(now_ms) = news.alerts.iter().map(Alert::sent_ms).max() else { return Selected::default() };
+        self.expire(now_ms, now);
+        let (mut selected, mut changed) = (Selected::default(), BTreeSet::new());
+        for alert in &news.alerts {
+            if !self.route.takes(&alert.labels) {
+                continue;
+            }
+            self.prolong(alert, news);
+            let (key, labels) = (key_of(alert), self.route.group_of(&alert.labels));
+            let Known { queued, delivered, .. } = *self.alerts.get(&key).unwrap_or(&Known::default());
+            let is_resolved = alert.state != AlertState::Firing;
+            if is_resolved && queued.is_some_and(|queued| queued.is_resolved) {
+                continue;
+            }
+            let due = now + self.route.group_wait;
+            let group =
+                self.groups.entry(labels.clone()).or_insert(Group { firing: BTreeMap::new(), due, is_new: true });
+            group.is_new &= delivered.is_none();
+            if !is_resolved {
+                group.firing.insert(key, (alert.clone(), now_ms.saturating_add(millis(news.validity))));
+                let repeat_ms = millis(self.route.repeat_interval);
+                changed.extend(queued.is_none_or(|queued| now_ms - queued.sent_ms >= repeat_ms).then_some(labels));
+                continue;
+            }
+            let was_waiting = group.firing.remove(&key).is_some() && group.is_new && now < group.due;
+            if was_waiting {
+                selected.withdrawn.push(alert.labels.clone());
+            }
+            if was_waiting || !self.route.send_resolved {
+                // The end counts as told.
+                self.note_queued(alert, news);
+                self.alerts.entry(key).and_modify(|known| known.delivered = known.queued);
+            } else {
+                selected.to_send.push(alert.clone());
+                changed.insert(labels);
+            }
+        }
+        let firing =
+            changed.iter().filter_map(|labels| self.groups.get(labels)).flat_map(|group| group.firing.values());
+        selected.to_send.extend(firing.map(|(alert, _)| alert.clone()));
+        selected
+    }
+
+    fn expire(&mut self, now_ms: i64, now: Instant) {
+        self.alerts.retain(|_, known| *known.forget_ms.get_or_insert(now_ms + FORGET_AFTER_MS) > now_ms);
+        self.groups.retain(|_, group| {
+            group.firing.retain(|_, (_, valid_ms)| *valid_ms > now_ms);
+            !group.firing.is_empty() || now < group.due
+        });
+    }
+
+    /// Keeps remembering an alert that the rules have resent.
+    fn prolong(&mut self, alert: &Alert, news: &AlertBatch) {
+        self.alerts.entry(key_of(alert)).and_modify(|known| known.forget_ms = Some(forget_ms(alert, news)));
+    }
+
+    /// Notes that an alert is silenced, and so is in no message of its group.
+    pub(super) fn note_silenced(&mut self, alert: &Alert, news: &AlertBatch) {
+        self.prolong(alert, news);
+        if let Some(group) = self.groups.get_mut(&self.route.group_of(&alert.labels)) {
+            group.firing.remove(&key_of(alert));
+        }
+    }
+
+    pub(super) fn note_queued(&mut self, alert: &Alert, news: &AlertBatch) {
+        if self.alerts.len() < ALERTS_MAX || self.alerts.contains_key(&key_of(alert)) {
+            let known = self.alerts.entry(key_of(alert)).or_default();
+            (known.queued, known.forget_ms) = (Some(notice_of(alert)), Some(forget_ms(alert, news)));
+        }
+    }
+
+    /// Notes that an alert was taken from the queue without being sent.
+    pub(super) fn note_unsent(&mut self, alert: &Alert) {
+        self.alerts.entry(key_of(alert)).and_modify(|known| known.queued = known.delivered);
+    }
+
+    pub(super) fn note_delivered(&mut self, alert: &Alert) {
+        self.alerts.entry(key_of(alert)).and_modify(|known| known.delivered = Some(notice_of(alert)));
+    }
+
+    /// Starts a group's `group_interval`.
+    pub(super) fn note_flushed(&mut self, group: &LabelSet, now: Instant) {
+        if let Some(group) = self.groups.get_mut(group) {
+            (group.due, group.is_new) = (now + self.route.group_interval, false);
+        }
+    }
+
+    /// When the next message of a group may be sent; `None` for at any time.
+    pub(super) fn due(&self, group: &LabelSet) -> Option<Instant> {
+        self.groups.get(group).map(|group| group.due)
+    }
+
+    /// Whether the receiver knows that this alert fires.
+    pub(super) fn has_told(&self, alert: &Alert) -> bool {
+        let delivered = self.alerts.get(&key_of(alert)).and_then(|known| known.delivered);
+        alert.state == AlertState::Firing && delivered.is_some()
+    }
+
+    /// What the receiver has been told.
+    pub(super) fn delivered(&self) -> Vec<(AlertKey, Notice)> {
+        self.alerts.iter().filter_map(|(key, known)| Some((*key, known.delivered?))).collect()
+    }
+}
+
+fn key_of(alert: &Alert) -> AlertKey {
+    (alert.fingerprint(), alert.fired_ms.unwrap_or(alert.active_ms))
+}
+
+fn notice_of(alert: &Alert) -> Notice {
+    Notice { is_resolved: alert.state != AlertState::Firing, sent_ms: alert.sent_ms() }
+}
+
+/// Rules resend an alert several times within its validity period.
+fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
+    alert.sent_ms().saturating_add(millis(news.validity)).saturating_add(FORGET_AFTER_MS)
+}
+
+#[cfg(test)]
+mod tests;

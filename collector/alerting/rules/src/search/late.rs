@@ -1,0 +1,210 @@
+//! Alerts for records that arrive after their windows were evaluated.
+//!
+//! A record is *late* if it arrived since the last evaluation, and is older than the current window. The past windows
+//! that hold late records are evaluated again, with and without them. If only the late records make the rule fire there,
+//! the alert fires now, for one window. So a backlog raises the alerts that its records would have raised on time.
+//!
+//! Start at [`LateAlerts::update`].
+
+use super::{Arrivals, Records, Search, SearchRequest, Sequences, Table, count_by, is_of_one_row};
+use crate::alert::millis;
+use crate::group::Querier;
+use crate::limits::{BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
+use crate::limits::{LATE_PERIODS_MAX, LATE_QUERIES_MAX, LATE_STREAKS_MAX, LATE_TIME_MAX};
+use basics::Timestamp;
+use model::{Field, LabelSet, Pipe, SortKey, StatGroup, TimeRange, TimeStep};
+use promql::Point;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+/// The timing of a rule.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Schedule {
+    /// From one evaluation to the next.
+    pub(crate) interval: Duration,
+    /// Its `for`.
+    pub(crate) hold: Duration,
+}
+
+/// The series that fire because of late records.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LateAlerts(BTreeMap<LabelSet, LateAlert>);
+
+#[derive(Debug, Clone, Copy)]
+struct LateAlert {
+    value: f64,
+    /// The start of the first window that raised it.
+    earliest_ms: i64,
+    until_ms: i64,
+}
+
+/// Consecutive windows that raise the alert of one series.
+#[derive(Debug, Clone, Copy)]
+struct Streak {
+    /// The ends of the first and the last window.
+    first_ms: i64,
+    last_ms: i64,
+    /// The highest value.
+    value: f64,
+}
+
+/// Past windows: the end of the first, the step, and their number.
+#[derive(Debug, Clone, Copy)]
+struct Windows {
+    first_ms: i64,
+    step_ms: i64,
+    count: u32,
+}
+
+impl LateAlerts {
+    /// The start of the first window behind a series that fires because of late records.
+    pub(crate) fn earliest_ms(&self, labels: &LabelSet) -> Option<i64> {
+        self.0.get(labels).map(|late| late.earliest_ms)
+    }
+
+    /// Adds the series that are not among the points of the current window, and forgets those whose time is over.
+    pub(crate) fn add_to(&mut self, points: &mut Vec<Point>, time_ms: i64) {
+        self.0.retain(|_, late| time_ms < late.until_ms);
+        let mut missing = self.0.clone();
+        points.iter().for_each(|point| _ = missing.remove(&point.labels));
+        let point = |(labels, late): (_, LateAlert)| Point { labels, time_ms, value: late.value, histogram: None };
+        points.extend(missing.into_iter().map(point));
+    }
+
+    /// Evaluates the windows of the records that arrived after these sequences and are too old for the `current` request.
+    ///
+    /// # Errors
+    /// Why some of those windows were not evaluated.
+    pub(crate) fn update(
+        &mut self,
+        (search, current): (&Search, &SearchRequest),
+        after: Sequences,
+        schedule: Schedule,
+        querier: &dyn Querier,
+    ) -> Result<(), String> {
+        let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(()) };
+        let (before, now_ms) = (current.range.start, current.range.end.0.div_euclid(1_000_000));
+        let (window_ms, interval_ms) = (millis(search.window), millis(schedule.interval));
+        let step_ms = interval_ms * (window_ms / BACKTEST_WINDOW_STEPS_MAX / interval_ms).max(1);
+        // A quarter of an interval allows for uneven evaluations.
+        let until_ms = now_ms + window_ms - interval_ms / 4;
+        let late = Arrivals::Late { after: after.clone(), before };
+        for period in periods(current, late, step_ms.max(window_ms.min(60_000)), window_ms, records)? {
+            if querier.monotonic().saturating_sub(begun) > LATE_TIME_MAX {
+                return Err("they took too long".to_owned());
+            }
+            // The windows are in step with the live evaluations. They begin early enough to see `for` pass.
+            let phase_ms = now_ms - now_ms.rem_euclid(1_000);
+            let at_or_before = |time_ms: i64| time_ms - (time_ms - phase_ms).rem_euclid(step_ms);
+            let last_ms = at_or_before((period.end + window_ms).min(now_ms));
+            let count = (last_ms - at_or_before(period.start - millis(schedule.hold))) / step_ms + 1;
+            let count_max = if current.can_slide() { BACKTEST_STEPS_MAX } else { LATE_QUERIES_MAX.into() };
+            let count = count.clamp(1, count_max);
+            let first_ms = last_ms - (count - 1) * step_ms;
+            let windows = Windows { first_ms, step_ms, count: u32::try_from(count).unwrap_or(u32::MAX) };
+            let firing = |arrivals| {
+                let mut all = streaks(search, SearchRequest { arrivals, ..current.clone() }, windows, records)?;
+                let lasts = |streak: &Streak| streak.last_ms - streak.first_ms >= millis(schedule.hold);
+                all.retain(|_, streaks| {
+                    streaks.retain(lasts);
+                    !streaks.is_empty()
+                });
+                Ok::<_, String>(all)
+            };
+            let with_late = firing(Arrivals::All)?;
+            if with_late.is_empty() {
+                continue;
+            }
+            let without_late = firing(Arrivals::Punctual { after: after.clone(), before })?;
+            for (labels, streaks) in with_late {
+                let known = without_late.get(&labels).map_or(&[][..], Vec::as_slice);
+                let is_firing = self.0.contains_key(&labels);
+                for streak in streaks.iter().filter(|streak| streak.is_news(known, is_firing)) {
+                    let new = LateAlert { value: streak.value, earliest_ms: streak.first_ms - window_ms, until_ms };
+                    if self.0.len() < SEARCH_ROWS_MAX || self.0.contains_key(&labels) {
+                        let late = self.0.entry(labels.clone()).or_insert(new);
+                        *late = LateAlert { earliest_ms: late.earliest_ms.min(new.earliest_ms), ..new };
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Streak {
+    /// Whether the late records made it, given the streaks without them. One that they only prolong has fired before. It
+    /// keeps an alert firing, but does not raise it again.
+    fn is_news(&self, known: &[Streak], is_firing: bool) -> bool {
+        let mut overlapping =
+            known.iter().filter(|other| other.first_ms <= self.last_ms && self.first_ms <= other.last_ms);
+        overlapping.all(|other| is_firing && other.last_ms < self.last_ms)
+    }
+}
+
+/// The periods in which late records match, in milliseconds, the newest first. Those whose windows overlap are one.
+fn periods(
+    current: &SearchRequest,
+    arrivals: Arrivals,
+    width_ms: i64,
+    window_ms: i64,
+    records: &dyn Records,
+) -> Result<Vec<Range<i64>>, String> {
+    let step = TimeStep::utc(Duration::from_millis(width_ms.unsigned_abs()));
+    let newest_first = Pipe::Sort(vec![SortKey { field: Field::Time, is_descending: true }]);
+    let tests = current.pipes.iter().take_while(|pipe| is_of_one_row(pipe)).cloned();
+    let pipes = tests.chain([count_by(Some(StatGroup::TimeBucket(step))), newest_first]).collect();
+    let range = TimeRange { start: Timestamp::MIN, end: current.range.start };
+    let table = records.search(&SearchRequest { pipes, range, arrivals, ..current.clone() })?;
+    let mut periods: Vec<Range<i64>> = Vec::new();
+    for start in table.rows.iter().filter_map(|row| Timestamp::parse_rfc3339(&row.first()?.text)) {
+        let (start_ms, is_full) = (start.0.div_euclid(1_000_000), periods.len() == LATE_PERIODS_MAX);
+        match periods.last_mut().filter(|newer| is_full || newer.start - (start_ms + width_ms) <= 2 * window_ms) {
+            Some(newer) => newer.start = start_ms,
+            None => periods.push(start_ms..start_ms + width_ms),
+        }
+    }
+    Ok(periods)
+}
+
+/// The streaks of each series. Relative times in the request stay those of the current evaluation.
+fn streaks(
+    search: &Search,
+    request: SearchRequest,
+    Windows { first_ms, step_ms, count }: Windows,
+    records: &dyn Records,
+) -> Result<BTreeMap<LabelSet, Vec<Streak>>, String> {
+    let ending = |end_ms| {
+        let end = Timestamp::from_millis(end_ms);
+        SearchRequest { range: TimeRange { start: end.saturating_sub(search.window), end }, ..request.clone() }
+    };
+    let (mut all, mut streak_count, mut end_ms) = (BTreeMap::<LabelSet, Vec<Streak>>::new(), 0, first_ms);
+    let mut add = |table: &Table| {
+        for Point { labels, value, .. } in search.points(table, end_ms)? {
+            if !search.raises_alert(value) {
+                continue;
+            }
+            let streaks = all.entry(labels).or_default();
+            if let Some(streak) = streaks.last_mut().filter(|streak| streak.last_ms == end_ms - step_ms) {
+                (streak.last_ms, streak.value) = (end_ms, streak.value.max(value));
+            } else {
+                streaks.push(Streak { first_ms: end_ms, last_ms: end_ms, value });
+                streak_count += 1;
+            }
+        }
+        end_ms += step_ms;
+        if streak_count > LATE_STREAKS_MAX { Err("they raise too many alerts".to_owned()) } else { Ok(()) }
+    };
+    if request.can_slide() {
+        let mut added = Ok(());
+        records.slide(&ending(first_ms), Duration::from_millis(step_ms.unsigned_abs()), count, &mut |table| {
+            added = add(table);
+            added.is_ok()
+        })?;
+        added?;
+    } else {
+        (0..i64::from(count)).try_for_each(|place| add(&records.search(&ending(first_ms + place * step_ms))?))?;
+    }
+    Ok(all)
+}

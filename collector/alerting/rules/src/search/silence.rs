@@ -1,0 +1,138 @@
+//! Searches that notice the absence of records.
+//!
+//! A `stats … by` has no row for a group without records, so `where n < 5` would miss a service that has stopped. A rule
+//! therefore remembers its groups, and has the query engine add a row with 0 for each silent one. The memory is not saved:
+//! the first evaluation rebuilds it from the stored records.
+
+use super::{GroupTexts, Records, Role, Search, SearchRequest, Table, columns_of, is_aggregate};
+use crate::alert::millis;
+use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
+use crate::rule::RuleKind;
+use model::{Comparison, Field, Filter, Literal, Pipe, TextTarget, TimeRange};
+use std::collections::BTreeMap;
+
+/// If the whole retention cannot be searched in time, this fraction of it is.
+const SHORT_LOOK_BACK: u32 = 24;
+
+/// What the `where` pipes after the last aggregate make of a row without records.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct AtZero {
+    /// They do not rule it out.
+    may_pass: bool,
+    /// One of them tests a count.
+    tests_count: bool,
+    /// The only aggregate is a `stats … by`. A second one would count the added rows.
+    has_groups: bool,
+}
+
+impl AtZero {
+    pub(super) fn of(pipes: &[Pipe]) -> AtZero {
+        let aggregates: Vec<&Pipe> = pipes.iter().filter(|pipe| is_aggregate(pipe)).collect();
+        let has_groups = matches!(aggregates[..], [Pipe::Stats { groups, .. }] if !groups.is_empty());
+        let mut at_zero = AtZero { may_pass: true, tests_count: false, has_groups };
+        for (place, pipe) in pipes.iter().enumerate().skip(pipes.iter().rposition(is_aggregate).unwrap_or(0)) {
+            if let Pipe::Where(filter) = pipe {
+                let verdict = verdict(filter, &columns_of(&pipes[..place]), &mut at_zero.tests_count);
+                at_zero.may_pass &= verdict != Some(false);
+            }
+        }
+        at_zero
+    }
+}
+
+/// Whether a row without records passes a filter. `None` if that depends on its group.
+fn verdict(filter: &Filter, columns: &[(String, Role)], tests_count: &mut bool) -> Option<bool> {
+    let is_zero = |text: &str| text.parse() == Ok(0.0);
+    let (field, holds): (&Field, bool) = match filter {
+        Filter::And(parts) | Filter::Or(parts) => {
+            let decisive = matches!(filter, Filter::Or(_));
+            let all: Vec<_> = parts.iter().map(|part| verdict(part, columns, tests_count)).collect();
+            let is_known = all.iter().all(Option::is_some);
+            return if all.contains(&Some(decisive)) { Some(decisive) } else { is_known.then_some(!decisive) };
+        }
+        Filter::Not(inner) => return verdict(inner, columns, tests_count).map(|holds| !holds),
+        Filter::Equals { field, value } => (field, is_zero(value)),
+        Filter::OneOf { field, values } => (field, values.iter().any(|value| is_zero(value))),
+        Filter::Text { target: TextTarget::Field(field), term } => (field, is_zero(&term.text)),
+        Filter::Compare { field, comparison, literal } => {
+            let order = match literal {
+                Literal::Int(number) => Some(0.cmp(number)),
+                Literal::Number(number) => 0.0.partial_cmp(number),
+                Literal::Text(_) | Literal::Amount(_) | Literal::Time(_) | Literal::Level(_) => None,
+            };
+            let holds = order.is_some_and(|order| match comparison {
+                Comparison::Less => order.is_lt(),
+                Comparison::LessOrEqual => order.is_le(),
+                Comparison::Greater => order.is_gt(),
+                Comparison::GreaterOrEqual => order.is_ge(),
+            });
+            (field, holds)
+        }
+        _ => return None,
+    };
+    match columns.iter().find(|(name, _)| *name == field.column_name())?.1 {
+        Role::Count => {
+            *tests_count = true;
+            Some(holds)
+        }
+        // It is missing.
+        Role::Figure => Some(false),
+        Role::Label(_) | Role::TimeBucket | Role::Example => None,
+    }
+}
+
+impl Search {
+    /// Whether a `where` asks for a count that may be 0.
+    pub(crate) fn looks_for_silence(&self) -> bool {
+        self.at_zero.may_pass && self.at_zero.tests_count
+    }
+
+    /// Whether rows for silent groups would change the result of a rule of this kind.
+    pub(crate) fn needs_silent_groups(&self, kind: &RuleKind) -> bool {
+        self.at_zero.has_groups
+            && match kind {
+                RuleKind::Alert(_) => self.looks_for_silence(),
+                RuleKind::Record(_) => self.at_zero.may_pass && self.is_count(),
+            }
+    }
+}
+
+/// The groups of a search, each with the time in milliseconds of the last evaluation that found records of it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct KnownGroups(Option<BTreeMap<GroupTexts, i64>>);
+
+impl KnownGroups {
+    /// Answers a request with rows for the silent groups, and remembers the others.
+    pub(crate) fn search(&mut self, mut request: SearchRequest, records: &dyn Records) -> Result<Table, String> {
+        let (retention, now_ms) = (request.group_retention, request.range.end.0.div_euclid(1_000_000));
+        if retention.is_zero() {
+            return records.search(&request);
+        }
+        let known = match &mut self.0 {
+            Some(known) => known,
+            None => {
+                let since = |period| {
+                    let range = TimeRange { start: request.range.start.saturating_sub(period), ..request.range };
+                    records.search(&SearchRequest { range, ..request.clone() })
+                };
+                let mut known = BTreeMap::new();
+                remember(&mut known, since(retention).or_else(|_| since(retention / SHORT_LOOK_BACK))?.groups, now_ms);
+                self.0.insert(known)
+            }
+        };
+        known.retain(|_, seen_ms| now_ms.saturating_sub(*seen_ms) <= millis(retention));
+        request.expected_groups = known.keys().cloned().collect();
+        let mut table = records.search(&request)?;
+        remember(known, std::mem::take(&mut table.groups), now_ms);
+        Ok(table)
+    }
+}
+
+fn remember(known: &mut BTreeMap<GroupTexts, i64>, groups: Vec<GroupTexts>, now_ms: i64) {
+    for group in groups {
+        let is_short = group.iter().map(|text| text.len()).sum::<usize>() <= SEARCH_LABEL_BYTES_MAX;
+        if is_short && (known.len() < SEARCH_GROUPS_MAX || known.contains_key(&group)) {
+            known.insert(group, now_ms);
+        }
+    }
+}

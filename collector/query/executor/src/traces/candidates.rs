@@ -1,0 +1,237 @@
+//! Reads the traces that may match a query, newest first.
+//!
+//! Each matching trace has a span that meets a filter of the query. The rarest such filter finds candidates, which are read
+//! whole, in batches that grow. So a search that is soon satisfied reads little, and any other reads the range a few times.
+//!
+//! Start at [`each_candidate`].
+
+use super::evaluate::{LeafReader, Leaves, SpanFacts, Trace};
+use super::ids::{ChosenTraces, newest};
+use super::outline::{Outline, repair_ids};
+use super::{AROUND, Chosen, TracesOrder, TracesRequest, of_trace};
+use crate::limits::{CANDIDATES_MAX, ENTRY_BYTES, INDEXED_CANDIDATES_MAX, NEAR_CANDIDATES, PIPES_GRACE};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
+use basics::{Reservation, Timestamp};
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use hashbrown::{HashMap, HashSet};
+use model::{BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, TimeRange};
+use record_store::{RecordColumns, Snapshot};
+
+/// Filters of a query whose rarity is compared.
+const FILTERS_COMPARED_MAX: usize = 4;
+/// Each batch has this many times the traces of the one before.
+const GROWTH: usize = 8;
+/// The memory of a span in a list that grows by doubling, and while its trace is evaluated.
+const SPAN_BYTES: u64 = 3 * size_of::<(usize, Outline)>() as u64;
+/// The memory of an id in a set.
+const SEEN_BYTES: u64 = 40;
+
+/// The parameters of a walk over candidates.
+pub(super) struct Candidates<'q> {
+    pub(super) query: &'q Spanset,
+    pub(super) leaves: &'q Leaves<'q>,
+    /// The range that the span which makes a trace a candidate must overlap.
+    pub(super) range: TimeRange,
+    /// The size of the first batch.
+    pub(super) first_count: usize,
+}
+
+/// What a walk took.
+#[derive(Debug, Default)]
+pub(super) struct Walked {
+    pub(super) scanned: u64,
+    pub(super) cut_short: Option<CutShort>,
+}
+
+/// Passes each candidate to `each`, until that returns false. A trace of which some spans could not be read is not passed.
+pub(super) fn each_candidate(
+    snapshot: &Snapshot,
+    candidates: &Candidates<'_>,
+    guard: &QueryGuard,
+    each: &mut dyn FnMut(Chosen, &Trace<'_>) -> Result<bool, Stop>,
+) -> Result<Walked, QueryError> {
+    let mut walked = Walked::default();
+    let (mut request, mut found) = rarest(snapshot, candidates, &mut walked, guard)?;
+    let (mut seen, mut memory) = (HashSet::new(), Vec::new());
+    loop {
+        let is_last = found.chosen.len() < request.limit;
+        found.chosen.retain(|chosen| seen.insert(chosen.trace_id));
+        let batch = read(snapshot, &found.chosen, candidates.leaves, guard)?;
+        walked.cut_short = [walked.cut_short, found.cut_short, batch.cut_short].into_iter().flatten().min();
+        let is_stopped = |reason| matches!(reason, Some(CutShort::Deadline | CutShort::Memory));
+        if is_stopped(batch.cut_short) {
+            return Ok(walked);
+        }
+        let bytes_per_trace =
+            batch.memory.iter().map(Reservation::bytes).sum::<u64>() / found.chosen.len().max(1) as u64;
+        let passed = batch.pass(&found.chosen, candidates.leaves, each);
+        match passed.and_then(|wants_more| Ok((wants_more, guard.reserve(found.chosen.len() as u64 * SEEN_BYTES)?))) {
+            Ok((true, more)) if !is_last && !is_stopped(found.cut_short) => memory.push(more),
+            Ok(_) => return Ok(walked),
+            Err(stop) => return Ok(Walked { cut_short: Some(stop.cut_short()?), ..walked }),
+        }
+        let fitting =
+            usize::try_from(guard.free_bytes() / 3 / (bytes_per_trace + 3 * ENTRY_BYTES)).unwrap_or(usize::MAX);
+        request.limit = request.limit.saturating_mul(GROWTH).min(fitting).clamp(1, CANDIDATES_MAX);
+        found = newest(snapshot, &request, found.oldest, guard)?;
+        walked.scanned += found.scanned;
+    }
+}
+
+/// The filter whose first batch reaches back furthest, with that batch.
+fn rarest(
+    snapshot: &Snapshot,
+    candidates: &Candidates<'_>,
+    walked: &mut Walked,
+    guard: &QueryGuard,
+) -> Result<(TracesRequest, ChosenTraces), QueryError> {
+    let mut best: Option<(TracesRequest, ChosenTraces)> = None;
+    let filters = needed(candidates.query);
+    for filter in if filters.is_empty() { vec![Filter::All] } else { filters }.into_iter().take(FILTERS_COMPARED_MAX) {
+        let (range, limit) = (candidates.range, candidates.first_count);
+        let request = TracesRequest { filter, range, order: TracesOrder::Newest, limit };
+        let found = newest(snapshot, &request, None, guard)?;
+        walked.scanned += found.scanned;
+        if found.chosen.len() < limit {
+            return Ok((request, found));
+        }
+        if best.as_ref().is_none_or(|(_, known)| found.oldest < known.oldest) {
+            best = Some((request, found));
+        }
+    }
+    Ok(best.expect("there was a filter"))
+}
+
+/// Filters that are each met by some span of every matching trace.
+fn needed(query: &Spanset) -> Vec<Filter> {
+    match query {
+        Spanset::Select(condition) => needed_for(condition),
+        Spanset::Related(_, relation, right) if relation.is_negated => needed(right),
+        Spanset::And(left, right) | Spanset::Related(left, _, right) => [needed(left), needed(right)].concat(),
+        Spanset::Or(left, right) => either(needed(left), needed(right)),
+        Spanset::Pipeline(stages) => stages.iter().flat_map(needed).collect(),
+        Spanset::By(..) | Spanset::Coalesce | Spanset::Test(_) => Vec::new(),
+    }
+}
+
+/// Like [`needed`]. Unless the condition is about the root, the span for which it holds meets them all.
+pub(super) fn needed_for(condition: &SpanExpr) -> Vec<Filter> {
+    match condition {
+        SpanExpr::Matches(Filter::All) => Vec::new(),
+        SpanExpr::Matches(filter) => vec![filter.clone()],
+        SpanExpr::RootMatches(filter) => {
+            let has_parent = Filter::Exists(Field::Record(RecordField::ParentSpanId));
+            vec![Filter::And(vec![Filter::Not(Box::new(has_parent)), filter.clone()])]
+        }
+        SpanExpr::Binary(left, BinaryOperator::Or, right) => either(needed_for(left), needed_for(right)),
+        SpanExpr::Binary(left, BinaryOperator::And, right) => [needed_for(left), needed_for(right)].concat(),
+        // A comparison is false, and a calculation missing, if an attribute in it is missing.
+        SpanExpr::Binary(left, _, right) => {
+            let is_operand = |side: &&SpanExpr| match side {
+                SpanExpr::Binary(_, operator, _) => operator.is_arithmetic(),
+                other => matches!(other, SpanExpr::Field(_)),
+            };
+            let all: Vec<Filter> = [&**left, &**right].into_iter().filter(is_operand).flat_map(needed_for).collect();
+            if all.is_empty() { all } else { vec![Filter::And(all)] }
+        }
+        SpanExpr::Field(field @ (Field::Attribute(_) | Field::Scoped(..))) => vec![Filter::Exists(field.clone())],
+        SpanExpr::Constant(_) | SpanExpr::Field(_) | SpanExpr::RootField(_) | SpanExpr::Not(_) => Vec::new(),
+        SpanExpr::TraceDuration | SpanExpr::ChildCount | SpanExpr::Aggregate(..) => Vec::new(),
+    }
+}
+
+fn either(left: Vec<Filter>, right: Vec<Filter>) -> Vec<Filter> {
+    left.into_iter().zip(right).take(1).map(|(left, right)| Filter::Or(vec![left, right])).collect()
+}
+
+/// The spans of some traces.
+#[derive(Default)]
+struct Batch {
+    /// Each with the place of its trace.
+    spans: Vec<(usize, Outline)>,
+    facts: SpanFacts,
+    cut_short: Option<CutShort>,
+    memory: Vec<Reservation>,
+}
+
+fn read(snapshot: &Snapshot, chosen: &[Chosen], leaves: &Leaves<'_>, guard: &QueryGuard) -> Result<Batch, QueryError> {
+    let (Some(newest), Some(oldest)) = (chosen.first(), chosen.last()) else { return Ok(Batch::default()) };
+    let (filter, reach) = match chosen.len() <= INDEXED_CANDIDATES_MAX {
+        true => (Filter::Or(chosen.iter().filter_map(|one| of_trace(&one.trace_id)).collect()), AROUND),
+        false => (Filter::All, NEAR_CANDIDATES),
+    };
+    let (start, end) = (Timestamp(oldest.time).saturating_sub(reach), Timestamp(newest.time).saturating_add(reach));
+    let places: HashMap<[u8; 16], usize> = chosen.iter().map(|one| one.trace_id).zip(0..).collect();
+    let make = || Ok(Gatherer { places: &places, reader: leaves.reader()?, batch: Batch::default() });
+    // Traces that were found in time are checked even after the deadline.
+    let scan = scan_all(snapshot, &filter, TimeRange { start, end }, &guard.later(PIPES_GRACE), make)?;
+    let mut all = Batch { cut_short: scan.cut_short, memory: scan.memory, ..Batch::default() };
+    for Batch { mut spans, facts, .. } in scan.outputs {
+        let before = u32::try_from(all.facts.len()).unwrap_or(u32::MAX);
+        spans.iter_mut().for_each(|(_, span)| span.place += before);
+        all.spans.append(&mut spans);
+        all.facts.append(facts);
+    }
+    Ok(all)
+}
+
+impl Batch {
+    /// Returns whether `each` wants more.
+    fn pass(
+        mut self,
+        chosen: &[Chosen],
+        leaves: &Leaves<'_>,
+        each: &mut dyn FnMut(Chosen, &Trace<'_>) -> Result<bool, Stop>,
+    ) -> Result<bool, Stop> {
+        self.spans.sort_unstable_by_key(|(trace, _)| *trace);
+        let (mut rest, mut spans) = (self.spans.into_iter().peekable(), Vec::new());
+        while let Some(trace) = rest.peek().map(|(trace, _)| *trace) {
+            spans.clear();
+            spans.extend(std::iter::from_fn(|| rest.next_if(|(of, _)| *of == trace)).map(|(_, span)| span));
+            repair_ids(&mut spans);
+            if !each(chosen[trace], &Trace::new(&spans, leaves, &self.facts))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+struct Gatherer<'a> {
+    places: &'a HashMap<[u8; 16], usize>,
+    reader: LeafReader<'a>,
+    batch: Batch,
+}
+
+impl Accumulator for Gatherer<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.trace_ids();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, first) = (matches.columns(), matches.slice.rows().start);
+        let Some(spans) = columns.spans() else { return Ok(()) };
+        guard.spend(matches.count() * size_of::<[u8; 16]>())?;
+        let ids = columns.trace_ids();
+        let trace_of = |row| self.places.get(&<[u8; 16]>::try_from(ids.value(first + row)).ok()?).copied();
+        let rows = matches.mask.retain(|row| trace_of(row).is_some());
+        if rows.is_empty() {
+            return Ok(());
+        }
+        Outline::touch(columns);
+        held.take(rows.count() as u64 * SPAN_BYTES)?;
+        let places = u32::try_from(self.batch.facts.len()).map_err(|_| Stop::OUT_OF_MEMORY)?..;
+        let Some(bytes) = self.reader.read((matches, rows), &mut self.batch.facts, guard)? else { return Ok(()) };
+        let outline = |(row, place)| Outline { place, ..Outline::stored(columns, &spans, first + row) };
+        self.batch.spans.extend(rows.rows().filter_map(trace_of).zip(rows.rows().zip(places).map(outline)));
+        held.take(bytes)
+    }
+}
+
+impl ParallelAccumulator for Gatherer<'_> {
+    type Output = Batch;
+
+    fn finish(self) -> Batch {
+        self.batch
+    }
+}

@@ -1,0 +1,367 @@
+//! Evaluates a query on the spans of one trace.
+//!
+//! A scan decides the filters and reads the fields that the query names ([`Leaves`]). Nothing else of a span is needed but its
+//! outline.
+//!
+//! Start at [`Trace::sets`].
+
+use super::clocks::Clocks;
+use super::outline::Outline;
+use super::relations::Tree;
+use crate::limits::SPANSETS_MAX;
+use crate::pipeline::{Cell, View, touch_fields};
+use crate::scan::Matches;
+use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Stop};
+use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, Value};
+use record_store::RecordColumns;
+use std::cell::OnceCell;
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+/// The cost of one operator for one span.
+const WORK_PER_SPAN: usize = 16;
+
+/// The filters and fields of a query. An expression finds its own by their address.
+#[derive(Debug, Default)]
+pub(super) struct Leaves<'q> {
+    filters: Vec<&'q Filter>,
+    pub(super) fields: Vec<&'q Field>,
+    /// Some expression needs other spans of the trace.
+    pub(super) needs_trace: bool,
+}
+
+/// The [`Leaves`] of some spans.
+#[derive(Debug, Default)]
+pub(super) struct SpanFacts {
+    /// A bit for each filter.
+    matched: Vec<u64>,
+    /// The values of one span after those of the other.
+    values: Vec<Value>,
+}
+
+/// Reads the [`Leaves`] of stored spans. Filters have caches, so each worker has its own.
+pub(super) struct LeafReader<'q> {
+    leaves: &'q Leaves<'q>,
+    compiled: Vec<CompiledFilter>,
+}
+
+impl<'q> Leaves<'q> {
+    /// Fails for more than [`SPANSETS_MAX`] filters.
+    pub(super) fn of(spanset: &'q Spanset, more: impl Iterator<Item = &'q SpanExpr>) -> Result<Leaves<'q>, QueryError> {
+        let mut leaves = Leaves::default();
+        let mut add = |expr: &'q SpanExpr| {
+            use SpanExpr::{Aggregate, ChildCount, RootField, RootMatches, TraceDuration};
+            leaves.needs_trace |=
+                matches!(expr, RootMatches(_) | RootField(_) | TraceDuration | ChildCount | Aggregate(..));
+            match expr {
+                SpanExpr::Matches(filter) | RootMatches(filter) => leaves.filters.push(filter),
+                SpanExpr::Field(field) | RootField(field) => leaves.fields.push(field),
+                SpanExpr::Constant(_)
+                | SpanExpr::Not(_)
+                | SpanExpr::Binary(..)
+                | TraceDuration
+                | ChildCount
+                | Aggregate(..) => {}
+            }
+        };
+        spanset.visit(&mut add);
+        more.for_each(|expr| expr.visit(&mut add));
+        if leaves.filters.len() > SPANSETS_MAX { Err(QueryError::FilterTooLarge) } else { Ok(leaves) }
+    }
+
+    pub(super) fn reader(&'q self) -> Result<LeafReader<'q>, QueryError> {
+        let compiled = self.filters.iter().map(|filter| CompiledFilter::compile(filter)).collect::<Result<_, _>>()?;
+        Ok(LeafReader { leaves: self, compiled })
+    }
+}
+
+impl LeafReader<'_> {
+    /// Adds the facts of some rows of a slice, and returns their bytes. `None` if a column is damaged.
+    pub(super) fn read(
+        &self,
+        (matches, rows): (&Matches<'_>, RowBitmap),
+        facts: &mut SpanFacts,
+        guard: &QueryGuard,
+    ) -> Result<Option<u64>, Stop> {
+        let (columns, first) = (matches.columns(), matches.slice.rows().start);
+        let matched = self.compiled.iter().map(|filter| filter.matches(matches.slice, rows, guard));
+        let matched = matched.collect::<Result<Vec<_>, _>>()?;
+        self.leaves.fields.iter().for_each(|field| touch_fields(columns, std::slice::from_ref(*field)));
+        if matches.is_damaged() {
+            return Ok(None);
+        }
+        let mut bytes = 0;
+        for place in rows.rows() {
+            facts.matched.push(matched.iter().rfold(0, |bits, rows| bits << 1 | u64::from(rows.has(place))));
+            for field in &self.leaves.fields {
+                let value = value_of(columns, first + place, field, guard)?;
+                bytes += 2 * size_of::<Value>() as u64 + crate::result::behind(&value);
+                facts.values.push(value);
+            }
+        }
+        Ok(Some(bytes + 2 * (rows.count() * size_of::<u64>()) as u64))
+    }
+}
+
+/// In TraceQL every span has a status and a kind.
+fn value_of(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
+    Ok(match (View::stored(columns, row).value(field, guard)?, field) {
+        (Cell::Value(value), _) => value,
+        (Cell::Duration(nanos), _) => Value::Int(nanos),
+        (Cell::Missing, Field::Record(RecordField::Status)) => Value::Str("unset".into()),
+        (Cell::Missing, Field::Record(RecordField::Kind)) => Value::Str("unspecified".into()),
+        (Cell::Missing | Cell::Time(_), _) => Value::Empty,
+    })
+}
+
+impl SpanFacts {
+    pub(super) fn len(&self) -> usize {
+        self.matched.len()
+    }
+
+    pub(super) fn append(&mut self, mut other: SpanFacts) {
+        self.matched.append(&mut other.matched);
+        self.values.append(&mut other.values);
+    }
+}
+
+/// Some spans of a trace.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Set {
+    /// Their places in the trace, ascending.
+    pub(super) spans: Vec<usize>,
+    /// The values of `by` and of aggregates that it has passed.
+    pub(super) attributes: Vec<(Box<str>, Value)>,
+}
+
+/// The spans of a trace, each once.
+pub(super) struct Trace<'a> {
+    pub(super) spans: &'a [Outline],
+    leaves: &'a Leaves<'a>,
+    /// By [`Outline::place`].
+    facts: &'a SpanFacts,
+    tree: OnceCell<Tree>,
+    roots: OnceCell<Vec<usize>>,
+    duration: OnceCell<i64>,
+}
+
+impl<'a> Trace<'a> {
+    pub(super) fn new(spans: &'a [Outline], leaves: &'a Leaves<'a>, facts: &'a SpanFacts) -> Trace<'a> {
+        Trace { spans, leaves, facts, tree: OnceCell::new(), roots: OnceCell::new(), duration: OnceCell::new() }
+    }
+
+    /// The sets that a query leaves.
+    pub(super) fn sets(&self, query: &Spanset, guard: &QueryGuard) -> Result<Vec<Set>, Stop> {
+        self.apply(query, vec![Set { spans: (0..self.spans.len()).collect(), attributes: Vec::new() }], guard)
+    }
+
+    fn apply(&self, query: &Spanset, input: Vec<Set>, guard: &QueryGuard) -> Result<Vec<Set>, Stop> {
+        let mut output = Vec::new();
+        match query {
+            Spanset::Pipeline(stages) => {
+                return stages.iter().try_fold(input, |sets, stage| self.apply(stage, sets, guard));
+            }
+            Spanset::Coalesce => output.push(Set { spans: joined(input), attributes: Vec::new() }),
+            _ => input.into_iter().try_for_each(|set| self.apply_to_set(query, set, &mut output, guard))?,
+        }
+        output.retain(|set| !set.spans.is_empty());
+        Ok(output)
+    }
+
+    fn apply_to_set(
+        &self,
+        query: &Spanset,
+        mut set: Set,
+        output: &mut Vec<Set>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let mut size = 0;
+        query.visit(&mut |_| size += WORK_PER_SPAN);
+        guard.spend(size * set.spans.len())?;
+        match query {
+            Spanset::Select(condition) => set.spans.retain(|span| self.holds(condition, *span, &[])),
+            Spanset::And(left, right) | Spanset::Or(left, right) | Spanset::Related(left, _, right) => {
+                let side = |side| self.apply(side, vec![set.clone()], guard).map(joined);
+                let (left, right) = (side(left)?, side(right)?);
+                set.spans = match query {
+                    Spanset::And(..) if left.is_empty() || right.is_empty() => Vec::new(),
+                    Spanset::Related(_, relation, _)
+                        if right.is_empty() || (left.is_empty() && !relation.is_negated) =>
+                    {
+                        Vec::new()
+                    }
+                    Spanset::Related(_, relation, _) => {
+                        guard.spend(WORK_PER_SPAN * self.spans.len())?;
+                        self.tree().related(&left, *relation, &right)
+                    }
+                    _ => [left, right].concat(),
+                };
+                set.spans.sort_unstable();
+                set.spans.dedup();
+            }
+            Spanset::By(name, by) => {
+                let mut groups = BTreeMap::<String, Set>::new();
+                for span in std::mem::take(&mut set.spans) {
+                    let (value, mut key) = (self.value(by, span, &[]), String::new());
+                    value.plain_text(&mut key);
+                    guard.spend(key.len())?;
+                    let attributes = || set.attributes.iter().cloned().chain([(name.clone(), value)]).collect();
+                    groups
+                        .entry(key)
+                        .or_insert_with(|| Set { spans: Vec::new(), attributes: attributes() })
+                        .spans
+                        .push(span);
+                }
+                output.extend(groups.into_values());
+            }
+            Spanset::Test(test) if self.holds(test, set.spans[0], &set.spans) => test.visit(&mut |expr| {
+                if let SpanExpr::Aggregate(name, ..) = expr {
+                    set.attributes.push((name.clone(), self.value(expr, set.spans[0], &set.spans)));
+                }
+            }),
+            Spanset::Test(_) => set.spans.clear(),
+            Spanset::Pipeline(_) | Spanset::Coalesce => unreachable!("these work on all sets together"),
+        }
+        output.push(set);
+        Ok(())
+    }
+
+    /// Whether a condition is true for a span. Aggregates cover `set`.
+    pub(super) fn holds(&self, condition: &SpanExpr, span: usize, set: &[usize]) -> bool {
+        match condition {
+            SpanExpr::Matches(filter) => self.matches(filter, span),
+            SpanExpr::RootMatches(filter) => self.roots().iter().any(|root| self.matches(filter, *root)),
+            SpanExpr::Not(inner) => !self.holds(inner, span, set),
+            SpanExpr::Binary(left, BinaryOperator::And, right) => {
+                self.holds(left, span, set) && self.holds(right, span, set)
+            }
+            SpanExpr::Binary(left, BinaryOperator::Or, right) => {
+                self.holds(left, span, set) || self.holds(right, span, set)
+            }
+            SpanExpr::Binary(left, operator, right) => {
+                compares(&self.value(left, span, set), *operator, &self.value(right, span, set))
+            }
+            _ => self.value(condition, span, set) == Value::Bool(true),
+        }
+    }
+
+    /// The value of an expression for a span. Aggregates cover `set`.
+    pub(super) fn value(&self, expr: &SpanExpr, span: usize, set: &[usize]) -> Value {
+        match expr {
+            SpanExpr::Constant(value) => value.clone(),
+            SpanExpr::Field(field) => self.field(field, span),
+            SpanExpr::RootField(field) => self.roots().first().map_or(Value::Empty, |root| self.field(field, *root)),
+            SpanExpr::TraceDuration => Value::Int(*self.duration.get_or_init(|| duration_of(self.spans))),
+            SpanExpr::ChildCount => Value::Int(self.tree().child_counts[span].into()),
+            SpanExpr::Binary(left, operator, right) if operator.is_arithmetic() => {
+                self.value(left, span, set).calculate(*operator, &self.value(right, span, set))
+            }
+            SpanExpr::Aggregate(_, Aggregate::Count, _) => Value::Int(i64::try_from(set.len()).unwrap_or(i64::MAX)),
+            SpanExpr::Aggregate(_, aggregate, of) => {
+                let mut figure = Figure::default();
+                set.iter()
+                    .filter_map(|span| self.value(of, *span, &[]).as_number())
+                    .for_each(|number| figure.add(number));
+                figure.value(*aggregate).map_or(Value::Empty, Value::Double)
+            }
+            SpanExpr::Matches(_) | SpanExpr::RootMatches(_) | SpanExpr::Not(_) | SpanExpr::Binary(..) => {
+                Value::Bool(self.holds(expr, span, set))
+            }
+        }
+    }
+
+    fn matches(&self, filter: &Filter, span: usize) -> bool {
+        let bit = self.leaves.filters.iter().position(|leaf| std::ptr::eq(*leaf, filter)).expect("it is of this query");
+        self.facts.matched[self.spans[span].place as usize] >> bit & 1 == 1
+    }
+
+    fn field(&self, field: &Field, span: usize) -> Value {
+        let column =
+            self.leaves.fields.iter().position(|leaf| std::ptr::eq(*leaf, field)).expect("it is of this query");
+        self.facts.values[self.spans[span].place as usize * self.leaves.fields.len() + column].clone()
+    }
+
+    fn tree(&self) -> &Tree {
+        self.tree.get_or_init(|| Tree::of(self.spans))
+    }
+
+    /// The first few spans without a parent.
+    fn roots(&self) -> &[usize] {
+        let roots = (0..self.spans.len()).filter(|span| self.spans[*span].parent.is_none());
+        self.roots.get_or_init(|| roots.take(WORK_PER_SPAN).collect())
+    }
+}
+
+/// By the clock of the root, as in a summary.
+fn duration_of(spans: &[Outline]) -> i64 {
+    let offsets = Clocks::of(spans).offsets;
+    let times = |time: fn(&Outline) -> i64| {
+        spans.iter().zip(&offsets).map(move |(span, offset)| time(span).saturating_sub(*offset))
+    };
+    times(Outline::end).max().unwrap_or(0).saturating_sub(times(|span| span.start).min().unwrap_or(0))
+}
+
+/// The spans of some sets, ascending.
+pub(super) fn joined(sets: Vec<Set>) -> Vec<usize> {
+    let mut spans: Vec<usize> = sets.into_iter().flat_map(|set| set.spans).collect();
+    spans.sort_unstable();
+    spans.dedup();
+    spans
+}
+
+/// `!=` needs all elements of a list to differ. Any other comparison needs one element.
+fn compares(left: &Value, operator: BinaryOperator, right: &Value) -> bool {
+    fn elements(value: &Value) -> &[Value] {
+        if let Value::Array(elements) = value { elements } else { std::slice::from_ref(value) }
+    }
+    let any = |operator: BinaryOperator| {
+        let holds =
+            |left| elements(right).iter().any(|right| order(left, right).is_some_and(|order| operator.holds(order)));
+        elements(left).iter().any(holds)
+    };
+    match operator {
+        BinaryOperator::NotEqual => *left != Value::Empty && *right != Value::Empty && !any(BinaryOperator::Equal),
+        _ => any(operator),
+    }
+}
+
+fn order(left: &Value, right: &Value) -> Option<Ordering> {
+    match (left, right) {
+        (Value::Int(left), Value::Int(right)) => Some(left.cmp(right)),
+        (Value::Str(left), Value::Str(right)) => Some(left.cmp(right)),
+        (Value::Bool(left), Value::Bool(right)) => Some(left.cmp(right)),
+        _ => left.as_number()?.partial_cmp(&right.as_number()?),
+    }
+}
+
+/// What is known of some numbers.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Figure {
+    pub(super) count: f64,
+    sum: f64,
+    /// The least and the greatest.
+    range: Option<(f64, f64)>,
+}
+
+impl Figure {
+    pub(super) fn add(&mut self, number: f64) {
+        self.absorb(Figure { count: 1.0, sum: number, range: Some((number, number)) });
+    }
+
+    pub(super) fn absorb(&mut self, other: Figure) {
+        let ranges = self.range.into_iter().chain(other.range);
+        let range = ranges.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+        *self = Figure { count: self.count + other.count, sum: self.sum + other.sum, range };
+    }
+
+    /// Without numbers there is only a count.
+    pub(super) fn value(self, aggregate: Aggregate) -> Option<f64> {
+        match aggregate {
+            Aggregate::Count => Some(self.count),
+            Aggregate::Sum => self.range.map(|_| self.sum),
+            Aggregate::Min => self.range.map(|(min, _)| min),
+            Aggregate::Max => self.range.map(|(_, max)| max),
+            Aggregate::Average => self.range.map(|_| self.sum / self.count),
+        }
+    }
+}

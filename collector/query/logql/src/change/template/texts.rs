@@ -1,0 +1,106 @@
+//! The functions of templates on texts. Lengths and positions count characters.
+
+use super::numbers::integer;
+use super::{Called, text_of};
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
+use go_template::{TextBuffer, Value};
+use std::sync::Arc;
+
+pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
+    if let ("default", [fallback, value]) = (name, arguments) {
+        return Ok(Some(if value.is_true() { value } else { fallback }.clone()));
+    }
+    let texts = arguments.iter().map(text_of).collect::<Result<Vec<_>, _>>()?;
+    let texts: Vec<&str> = texts.iter().map(|text| &**text).collect();
+    let number = |place: usize| isize::try_from(integer(&arguments[place])).unwrap_or(isize::MAX);
+    let repeated = |text: &str, count: isize| {
+        let count = usize::try_from(count).map_err(|_| "the count is negative")?;
+        TextBuffer::new(bytes_max).check_space(text.len().saturating_mul(count)).map(|()| text.repeat(count))
+    };
+    let replaced = |text: &str, old: &str, new: &str, count: usize| {
+        let added = text.matches(old).take(count).count().saturating_mul(new.len().saturating_sub(old.len()));
+        TextBuffer::new(bytes_max).check_space(added).map(|()| text.replacen(old, new, count))
+    };
+    let truth = |holds| Ok(Some(Value::Bool(holds)));
+    let text: String = match (name, &texts[..]) {
+        ("contains", [part, text]) => return truth(text.contains(part)),
+        ("hasPrefix", [prefix, text]) => return truth(text.starts_with(prefix)),
+        ("hasSuffix", [suffix, text]) => return truth(text.ends_with(suffix)),
+        ("eq", [one, others @ ..]) if !others.is_empty() => return truth(others.contains(one)),
+        ("ne", [one, other]) => return truth(one != other),
+        ("fromJson", [text]) => {
+            let value = Some(text.trim()).filter(|text| model::json::is_value(text)).and_then(model::json::build);
+            return Ok(Some(value.as_ref().map_or(Value::text(""), of_json)));
+        }
+        ("lower" | "ToLower", [text]) => text.to_lowercase(),
+        ("upper" | "ToUpper", [text]) => text.to_uppercase(),
+        ("title", [text]) => go_template::title(text),
+        ("trim" | "TrimSpace", [text]) => text.trim().into(),
+        ("trimAll", [set, text]) | ("Trim", [text, set]) => text.trim_matches(|next| set.contains(next)).into(),
+        ("TrimLeft", [text, set]) => text.trim_start_matches(|next| set.contains(next)).into(),
+        ("TrimRight", [text, set]) => text.trim_end_matches(|next| set.contains(next)).into(),
+        ("trimPrefix", [prefix, text]) | ("TrimPrefix", [text, prefix]) => {
+            text.strip_prefix(prefix).unwrap_or(text).into()
+        }
+        ("trimSuffix", [suffix, text]) | ("TrimSuffix", [text, suffix]) => {
+            text.strip_suffix(suffix).unwrap_or(text).into()
+        }
+        ("replace", [old, new, text]) => replaced(text, old, new, usize::MAX)?,
+        ("Replace", [text, old, new, _]) => replaced(text, old, new, usize::try_from(number(3)).unwrap_or(usize::MAX))?,
+        ("trunc", [_, text]) => truncated(text, number(0)),
+        ("substr", [_, _, text]) => {
+            let end = usize::try_from(number(1)).unwrap_or(usize::MAX);
+            text.chars().take(end).skip(usize::try_from(number(0)).unwrap_or(0)).collect()
+        }
+        ("alignLeft" | "alignRight", [_, text]) if number(0) < 0 => (*text).into(),
+        ("alignLeft" | "alignRight", [_, text]) => {
+            let padding = repeated(" ", number(0).saturating_sub_unsigned(text.chars().count()).max(0))?;
+            if name == "alignLeft" {
+                truncated(text, number(0)) + &padding
+            } else {
+                padding + &truncated(text, -number(0))
+            }
+        }
+        ("repeat", [_, text]) => repeated(text, number(0))?,
+        ("indent" | "nindent", [_, text]) => {
+            let start = format!("\n{}", repeated(" ", number(0))?);
+            format!("{}{}", &start[usize::from(name == "indent")..], replaced(text, "\n", &start, usize::MAX)?)
+        }
+        ("b64enc", [text]) => STANDARD.encode(text),
+        ("b64dec", [text]) => {
+            let bytes = STANDARD_NO_PAD.decode(text.trim_end_matches('=')).map_err(|_| "illegal base64 data")?;
+            String::from_utf8_lossy(&bytes).into()
+        }
+        ("urlencode", [text]) => go_template::url_query(text, bytes_max)?,
+        ("urldecode", [text]) => {
+            percent_encoding::percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into()
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(Value::Text(text.into())))
+}
+
+/// The first characters of a text or, for a negative count, the last.
+fn truncated(text: &str, count: isize) -> String {
+    let skipped = if count < 0 { text.chars().count().saturating_add_signed(count) } else { 0 };
+    text.chars().skip(skipped).take(count.unsigned_abs()).collect()
+}
+
+/// As in Go, every number is a float, and the last value of a key counts.
+#[expect(clippy::cast_precision_loss, reason = "as in Go")]
+fn of_json(value: &model::Value) -> Value {
+    match value {
+        model::Value::Empty | model::Value::Bytes(_) => Value::Nil,
+        model::Value::Bool(truth) => Value::Bool(*truth),
+        model::Value::Int(number) => Value::Float(*number as f64),
+        model::Value::Double(number) => Value::Float(*number),
+        model::Value::Str(text) => Value::text(text),
+        model::Value::Array(values) => Value::List(values.iter().map(of_json).collect()),
+        model::Value::Map(entries) => {
+            let sorted: std::collections::BTreeMap<Arc<str>, _> =
+                entries.iter().map(|(key, value)| ((**key).into(), of_json(value))).collect();
+            Value::Map(sorted.into_iter().collect())
+        }
+    }
+}

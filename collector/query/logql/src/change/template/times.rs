@@ -1,0 +1,51 @@
+//! The functions of templates on times. The local zone is UTC.
+
+use super::{Called, text_of};
+use basics::Timestamp;
+use go_template::Value;
+use model::Zone;
+
+const SECOND: i64 = 1_000_000_000;
+
+pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
+    let in_units =
+        |time: &Value, unit: i64| Ok::<_, String>(Value::text(&nanos_of(time)?.div_euclid(unit).to_string()));
+    Ok(Some(match (name, arguments) {
+        ("date", [layout, time]) => {
+            Value::text(&go_template::format_time(nanos_of(time)?, layout.as_text()?, bytes_max)?)
+        }
+        ("toDate", [layout, text]) => parsed(layout, Zone::Utc, text)?,
+        ("toDateInZone", [layout, zone, text]) => {
+            let name = zone.as_text()?;
+            let zone = if matches!(name, "" | "Local") { Some(Zone::Utc) } else { Zone::parse(name) };
+            parsed(layout, zone.ok_or_else(|| format!("unknown time zone {name:?}"))?, text)?
+        }
+        ("unixEpoch", [time]) => in_units(time, SECOND)?,
+        ("unixEpochMillis", [time]) => in_units(time, 1_000_000)?,
+        ("unixEpochNanos", [time]) => in_units(time, 1)?,
+        ("unixToTime", [text]) => {
+            let text = text_of(text)?;
+            // The number of digits tells the unit.
+            let units = [(5, 86_400 * SECOND), (10, SECOND), (13, 1_000_000), (16, 1_000), (19, 1)];
+            let unit = units.into_iter().find(|(digits, _)| *digits == text.len());
+            let nanos = unit.and_then(|(_, unit)| text.parse::<i64>().ok()?.checked_mul(unit));
+            Value::Time(nanos.ok_or_else(|| format!("cannot read {text:?} as a Unix time"))?)
+        }
+        _ => return Ok(None),
+    }))
+}
+
+/// An integer is seconds since 1970.
+fn nanos_of(time: &Value) -> Result<i64, String> {
+    match time {
+        Value::Time(nanos) => Ok(*nanos),
+        Value::Int(seconds) => Ok(seconds.saturating_mul(SECOND)),
+        _ => Err(time.wrong_type("time.Time")),
+    }
+}
+
+fn parsed(layout: &Value, zone: Zone, text: &Value) -> Result<Value, String> {
+    let (layout, text) = (layout.as_text()?, text_of(text)?);
+    let time = go_template::parse_time(layout, &text).ok_or_else(|| format!("cannot read {text:?} as {layout:?}"))?;
+    Ok(Value::Time(time.offset_seconds.map_or(zone, Zone::Fixed).moment_of(Timestamp(time.shown_nanos)).0))
+}
