@@ -46,8 +46,8 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
         if report.files == 0 {
             return Err(Failure::invalid(format!("no files to check:\n{}", report.text.trim_end())));
         }
-        let is_config_needed = args.past.is_requested() && args.config.config.is_some();
-        let config = is_config_needed.then(|| config::load(&args.config)).transpose()?.map(|loaded| loaded.config);
+        let config =
+            args.past.is_requested().then(|| config::load(&args.config)).transpose()?.map(|loaded| loaded.config);
         return passed(String::new(), report, config).map_err(|failure| with_config_tip(failure, &args.files));
     }
     let mut loaded = config::load(&args.config)?;

@@ -45,7 +45,7 @@ pub enum Refusal {
     #[error("this credential lacks the scope `{0}`, or may not use it for this tenant")]
     Scope(Scope),
     /// The credential may not act for the named tenant, or it is no tenant name.
-    #[error("this credential has no access to the tenant in X-Scope-OrgID")]
+    #[error("no access to the tenant in X-Scope-OrgID; use a token for that tenant, or remove the header")]
     Tenant,
     /// The route declares no access.
     #[error("access to this route is denied")]

@@ -111,6 +111,8 @@ pub struct TraceMetric {
     pub function: MetricFunction,
     /// The number of each span that it is computed from.
     pub of: SpanExpr,
+    /// That value is a duration in seconds.
+    pub is_duration: bool,
     /// The names and values of the labels.
     pub labels: Vec<(Box<str>, SpanExpr)>,
     /// What is then done with the series, in order.

@@ -228,6 +228,7 @@ async fn the_detected_level_is_metadata_and_a_level_that_was_sent_keeps_its_spel
             "level=ERROR 1, level=INFO 1, level=NOTICE 1, level=WARNING 1",
         ),
         (r#"{} | level="ERROR""#, "tagged"),
+        (r#"sum(sum_over_time({} | json | unwrap n | __error__="" | n > 2 [1m]))"#, "9"),
         (r#"{service_name="cart"} | detected_level="info""#, "3 4"),
         (&format!(r#"{{service_name="pay"}}{noise} != "refund""#), "5"),
     ] {
@@ -309,6 +310,31 @@ async fn each_construct_of_traceql_gives_its_result_or_is_refused_by_name() {
         }
     };
     sender.check(check).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn traceql_treats_lists_events_lines_and_durations_alike_in_every_place() {
+    let sender = Sender::start();
+    let event = |kind: &str, number: u8| json!({ "name": kind, "attributes": attributes(&json!({ "n": number })) });
+    let (mut one, mut two) =
+        (sender.span("one", SERVER, (1, 1, 0), 1_000, 100), sender.span("two", SERVER, (2, 1, 0), 2_000, 100));
+    let (evens, odds): (Vec<u32>, Vec<u32>) = (0..20_000).partition(|number| number % 2 == 0);
+    one["attributes"] =
+        attributes(&json!({ "a": evens, "b": odds, "c": ["x", "7", 4], "text": "l1\nl2", "d": 2_000_000_000, "x": 4 }));
+    (one["events"], two["events"]) = (json!([event("T", 3)]), json!([event("T", 3), event("U", 4)]));
+    two["status"] = json!({ "code": 2, "message": "boom" });
+    sender.send(&[one, two]).await;
+    for (query, wanted) in [
+        ("{ span.a != span.b && span.a > span.b && span.a < span.b && span.c = span.a && span.b = span.c }", "one"),
+        (r#"{ span.text =~ ".*l2" && span.x -2^2 = 0 }"#, "one"),
+        ("{ span.d > 1s && span.d = 2s }", "one"),
+        (r#"{ statusMessage != "boom" && statusMessage !~ "b.*" && statusMessage = "" }"#, "one"),
+        ("{ event.n + 0 > 3 } | max(event.n) = 4", "two"),
+        ("{} | sum_over_time(event.n) by (event:name)", "event:name=T 10"),
+        ("{} | max_over_time(span.d) > 5s", ""),
+    ] {
+        assert_eq!(traceql(&sender, query).await.as_deref(), Ok(wanted), "{query}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -53,7 +53,7 @@ fn a_search_fires_without_records_and_for_a_group_that_has_fallen_silent() {
         search: service=a | stats count() as n | where n < 2
         annotations: { summary: "few: {{ $value }}" }
       - alert: Silent
-        search: beat | stats count() as n by service | where n == 0
+        search: beat | stats avg(code), count() as n by service | where n == 0
         window: 1m
         annotations: { summary: "silent: {{ $labels.service }}" }
       - { record: "beats:count", search: "beat | stats count() by service", window: 1m }
@@ -70,7 +70,8 @@ fn a_search_fires_without_records_and_for_a_group_that_has_fallen_silent() {
     let process = start(dir.path(), &RULES.replace("silent:", "still silent:"));
     wait_for(&process, &["recorded: b", "still silent: b"]);
     send(&process, "b", &[("beat", 0, json!(1))]);
-    wait_for(&process, &[]);
+    send(&process, "backlog", &[("beat", 600, json!(1))]);
+    wait_for(&process, &["recorded: backlog", "still silent: backlog"]);
 }
 
 #[test]
@@ -80,6 +81,7 @@ fn a_backlog_fires_only_if_one_of_its_own_windows_exceeds_the_threshold() {
         search: failed | stats count() as n by service | where n > 10
         window: 1m
         annotations: { summary: "{{ $labels.service }}: {{ $value }}" }
+      - { alert: Pattern, search: 'failed | patterns | where count > 10', window: 1m, annotations: { summary: pattern } }
       - { alert: Running, expr: vector(1), annotations: { summary: running } }
 "#;
     let dir = tempfile::tempdir().unwrap();
@@ -87,7 +89,7 @@ fn a_backlog_fires_only_if_one_of_its_own_windows_exceeds_the_threshold() {
     wait_for(&process, &["running"]);
     send(&process, "steady", &(1..=60).map(|minute| ("failed", minute * 60 + 5, json!(1))).collect::<Vec<_>>());
     send(&process, "burst", &(0..12).map(|code| ("failed", 1_800, json!(code))).collect::<Vec<_>>());
-    wait_for(&process, &["burst: 12", "running"]);
+    wait_for(&process, &["burst: 12", "pattern", "running"]);
 }
 
 #[test]

@@ -114,6 +114,14 @@ impl Alert {
         }
     }
 
+    /// Notes that late records have shown a pending alert to be active since an earlier time.
+    pub(crate) fn backdate(&mut self, rule: &AlertRule, active_ms: i64, now_ms: i64) {
+        if self.state == AlertState::Pending {
+            self.active_ms = self.active_ms.min(active_ms);
+            self.see(rule, now_ms);
+        }
+    }
+
     /// Fires because of late records from this time on. Their own windows have already lasted for the rule's `for`.
     pub(crate) fn fire_late(&mut self, earliest_ms: i64, now_ms: i64) {
         (self.state, self.fired_ms) = (AlertState::Firing, self.fired_ms.or(Some(now_ms)));

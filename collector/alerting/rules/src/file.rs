@@ -221,6 +221,10 @@ impl RuleFile {
                 records, use only the functions of LogQL";
             self.note(&subject, node.get("expr").unwrap_or(node).error(message)).is_warning = true;
         }
+        if matches!(&rule.query, Ok(RuleQuery::Logs(query)) if query.is_ambiguous()) {
+            let message = r#"this is also valid PromQL, but it reads logs; add __name__=~".+" to the selector to read metrics, or |= "" after it to confirm"#;
+            self.note(&subject, node.get("expr").unwrap_or(node).error(message)).is_warning = true;
+        }
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
         for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
             let result = if alert.hold.is_zero() {

@@ -1,7 +1,7 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, RESEND_INTERVAL_MS, millis};
-use crate::limits::{ENDED_ALERTS_MAX, REST_FACTOR, SLOW_SEARCH};
+use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
@@ -99,6 +99,8 @@ pub(crate) struct History {
     /// Of a search that looks at late records: the newest sequences at its last evaluation.
     pub(crate) evaluated: Option<Sequences>,
     late: LateAlerts,
+    /// Evaluations in a row that have failed to look at late records.
+    late_failures: u8,
     groups: KnownGroups,
     /// The alerts are from the previous run, and the rule has not been evaluated since.
     is_restored: bool,
@@ -432,12 +434,23 @@ impl RuleState {
             return Err(error.clone());
         }
         let (request, newest) = (search.request(time_ms)?, records.newest_sequences(search.signal));
-        let table = self.history.groups.search(request.clone(), records);
+        let alerted = self.history.alerts.values().filter(|alert| alert.is_active());
+        let alerted = alerted.filter_map(|alert| search.group_of(&request, &alert.labels));
+        let table = self.history.groups.search(request.clone(), newest.clone(), alerted, records);
         if let (Ok(_), RuleKind::Alert(rule), true) = (&table, &self.rule.kind, self.rule.looks_at_late_records())
             && let Some(after) = newest.and_then(|newest| self.history.evaluated.replace(newest))
         {
-            let evaluated =
-                self.history.late.update((search, &request), after, Schedule { interval, hold: rule.hold }, querier);
+            let evaluated = self.history.late.update(
+                (search, &request),
+                after.clone(),
+                Schedule { interval, hold: rule.hold },
+                querier,
+            );
+            self.history.late_failures =
+                if evaluated.is_ok() { 0 } else { (self.history.late_failures + 1) % LATE_ATTEMPTS_MAX };
+            if self.history.late_failures > 0 {
+                self.history.evaluated = Some(after);
+            }
             self.late_error = evaluated.err().map(|reason| format!("late records were not evaluated: {reason}"));
         }
         let ended = querier.monotonic();
@@ -479,9 +492,12 @@ impl RuleState {
                 // Labels identify alerts, so they are expanded before annotations can use up the allowance.
                 let labels_of = |point| with(point, &self.rule.labels, ("alertname", &rule.name), expander);
                 let all_labels: Vec<LabelSet> = points.iter().map(labels_of).collect();
-                let (mut seen, mut late) = (BTreeMap::new(), Vec::new());
+                let (mut seen, mut late, mut ongoing) = (BTreeMap::new(), Vec::new(), Vec::new());
                 for (point, labels) in points.iter().zip(all_labels) {
                     late.extend(self.history.late.earliest_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)));
+                    ongoing.extend(
+                        self.history.late.take_active_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)),
+                    );
                     let value = number_of(point);
                     let text = |(name, template): &(String, Template)| {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
@@ -491,6 +507,9 @@ impl RuleState {
                     }
                 }
                 self.history.update(rule, seen, now_ms);
+                for (labels, active_ms) in ongoing {
+                    self.history.alerts.entry(labels).and_modify(|alert| alert.backdate(rule, active_ms, now_ms));
+                }
                 for (labels, earliest_ms) in late {
                     self.history.alerts.entry(labels).and_modify(|alert| alert.fire_late(earliest_ms, now_ms));
                 }

@@ -49,11 +49,13 @@ pub(crate) const WINDOW_MAX: Duration = Duration::from_secs(31 * 86_400);
 pub const SEARCH_GROUPS_MAX: usize = SEARCH_ROWS_MAX / 2;
 /// Separate periods with late records that one evaluation scans. Older ones are scanned as one period.
 pub(crate) const LATE_PERIODS_MAX: usize = 16;
-/// Past windows in one evaluation of a search that needs a query for each. Older ones are not evaluated.
-pub(crate) const LATE_QUERIES_MAX: u32 = 30;
+/// A record is late if it is older than the last evaluation by more than this fraction of the window.
+pub(crate) const LATE_SHARE_OF_WINDOW: u32 = 10;
+/// Evaluations in a row that try the same late records.
+pub(crate) const LATE_ATTEMPTS_MAX: u8 = 3;
 /// Runs of past windows that raise an alert, in one period. With more, the late records are not evaluated.
 pub(crate) const LATE_STREAKS_MAX: usize = 10 * SEARCH_ROWS_MAX;
-/// No further period with late records is scanned after this time. The rule then reports an error.
+/// No further window with late records is evaluated after this time. The rule then reports an error.
 pub(crate) const LATE_TIME_MAX: Duration = Duration::from_secs(10);
 /// A search that took more than this time is not evaluated again for [`REST_FACTOR`] times as long as it took, or until
 /// records would leave its window unseen.

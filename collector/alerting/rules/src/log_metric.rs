@@ -1,7 +1,7 @@
 //! Rules whose `expr` is a metric query in LogQL, as in Loki's rule files.
 //!
-//! Both languages accept `rate({app="cart"}[5m])`. In PromQL it would read every metric with that label, which no rule
-//! wants. So an `expr` that is valid LogQL and selects no `__name__` is LogQL.
+//! Both languages accept `rate({app="cart"}[5m])`. In PromQL it would read every metric with that label, which few rules
+//! want. So an `expr` that is valid LogQL and selects no `__name__` is LogQL.
 
 use logql::{MetricQuery, SERVICE_NAME};
 use model::{Field, Filter, LabelSet, NAME_LABEL, QueryWatch, Signal};
@@ -37,6 +37,11 @@ impl LogMetric {
         watch.holds(isize::try_from(parsed.regex_bytes).unwrap_or(isize::MAX)).map_err(|error| error.to_string())?;
         let promql = Query::parse_under(&query.promql, watch).map_err(|error| error.to_string())?;
         Ok(Some(LogMetric { text: text.trim().into(), query: query.into(), promql, regex_bytes: parsed.regex_bytes }))
+    }
+
+    /// Whether it is an `absent_over_time` of a bare selector, which is a common rule in PromQL too.
+    pub(crate) fn is_ambiguous(&self) -> bool {
+        self.text.contains("absent_over_time") && Query::parse(&self.text).is_ok()
     }
 
     /// As it was written.

@@ -221,7 +221,8 @@ impl Search {
         self.columns.iter().find(|(_, role)| matches!(role, Role::Count | Role::Figure))
     }
 
-    /// The series of a result. A row whose figure is missing is left out, and without any figure the value is 1.
+    /// The series of a result. A row whose figure is missing is left out, or counts 0 where silence matters. Without any
+    /// figure the value is 1.
     pub(crate) fn points(&self, table: &Table, time_ms: i64) -> Result<Vec<Point>, String> {
         if table.rows.len() > SEARCH_ROWS_MAX {
             return Err(format!(
@@ -240,7 +241,8 @@ impl Search {
         let figure = self.figure().and_then(|(name, _)| table.columns.iter().position(|column| **column == **name));
         let mut values = BTreeMap::new();
         for row in &table.rows {
-            let Some(value) = figure.map_or(Some(1.0), |place| row.get(place)?.number) else { continue };
+            let value = figure.map_or(Some(1.0), |place| row.get(place)?.number);
+            let Some(value) = value.or(self.looks_for_silence().then_some(0.0)) else { continue };
             let labels = names.iter().zip(row).filter_map(|(name, cell)| Some((name.clone()?, (*cell.text).into())));
             // Long values may become equal when they are cut.
             let merge = |known: &mut f64| *known = if self.is_count() { *known + value } else { known.max(value) };

@@ -129,6 +129,7 @@ fn each_function_of_templates_gives_its_documented_result() {
             "1635811200|Nov  2 00:01",
         ),
         (r#"unixEpochMillis (toDateInZone "2006-01-02" "Asia/Seoul" "1970-01-02"); unixEpochNanos now"#, "54000000|0"),
+        ("eq (float64 1000000) 1000000; ne 2 2.5", "true|true"),
         ("__line__; eq (unixEpoch __timestamp__) __timestamp__.Unix", "x|true"),
     ];
     for (calls, want) in cases {

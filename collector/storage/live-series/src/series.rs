@@ -166,7 +166,8 @@ impl Series {
     ) -> Taken {
         let (point, born) = (times.interval(), self.born);
         let before = before.filter(|_| self.value != SeriesValue::Ended);
-        let is_late = before.is_some_and(|before| point.time_ms < before.time_ms - START_JITTER_MS);
+        let jitter_ms = START_JITTER_MS.min((point.time_ms - point.start_ms) / 2);
+        let is_late = before.is_some_and(|before| point.time_ms < before.time_ms - jitter_ms);
         let has_gap =
             before.is_some_and(|before| (before.time_ms + START_JITTER_MS..point.time_ms).contains(&point.start_ms));
         let step = (is_late || has_gap).then(|| value_of(value.clone(), SeriesValue::Ended, bounds));

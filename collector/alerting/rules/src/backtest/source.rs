@@ -105,7 +105,9 @@ impl<'a> BacktestSource<'a> {
             added?;
         } else {
             let mut groups = KnownGroups::default();
-            times.try_for_each(|time_ms| add(&groups.search(search.request(time_ms)?, records)?, time_ms))?;
+            times.try_for_each(|time_ms| {
+                add(&groups.search(search.request(time_ms)?, None, std::iter::empty(), records)?, time_ms)
+            })?;
         }
         Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
     }

@@ -221,7 +221,8 @@ fn an_expr_is_logql_if_it_counts_lines() {
     ] {
         let text = format!("namespace: shop\ngroups: [{{ name: g, rules: [{{ alert: A, expr: '{expr}' }}] }}]");
         let file = RuleFile::parse("r.yml", &text, Duration::from_secs(60));
-        assert_eq!(file.problems, [], "{expr}");
+        let warnings: Vec<bool> = file.problems.iter().map(|problem| problem.is_warning).collect();
+        assert_eq!(warnings, vec![true; usize::from(expr.starts_with("absent"))], "{expr}");
         assert_eq!(matches!(file.groups[0].rules[0].rule.query, Ok(RuleQuery::Logs(_))), is_logql, "{expr}");
     }
 }

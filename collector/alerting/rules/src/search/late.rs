@@ -1,16 +1,17 @@
 //! Alerts for records that arrive after their windows were evaluated.
 //!
-//! A record is *late* if it arrived since the last evaluation, and is older than the current window. The past windows
+//! A record is *late* if it arrived since the last evaluation, and is clearly older than that evaluation. The past windows
 //! that hold late records are evaluated again, with and without them. If only the late records make the rule fire there,
-//! the alert fires now, for one window. So a backlog raises the alerts that its records would have raised on time.
+//! the alert fires now, for one window. So a backlog raises the alerts that its records would have raised on time. If
+//! those windows reach the present, the alert is an ordinary one, whose `for` counts from the first of them.
 //!
 //! Start at [`LateAlerts::update`].
 
 use super::{Arrivals, Records, Search, SearchRequest, Sequences, Table, count_by, is_of_one_row};
 use crate::alert::millis;
 use crate::group::Querier;
-use crate::limits::{BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
-use crate::limits::{LATE_PERIODS_MAX, LATE_QUERIES_MAX, LATE_STREAKS_MAX, LATE_TIME_MAX};
+use crate::limits::{BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
+use crate::limits::{LATE_PERIODS_MAX, LATE_SHARE_OF_WINDOW, LATE_STREAKS_MAX, LATE_TIME_MAX};
 use basics::Timestamp;
 use model::{Field, LabelSet, Pipe, SortKey, StatGroup, TimeRange, TimeStep};
 use promql::Point;
@@ -29,7 +30,11 @@ pub(crate) struct Schedule {
 
 /// The series that fire because of late records.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct LateAlerts(BTreeMap<LabelSet, LateAlert>);
+pub(crate) struct LateAlerts {
+    past: BTreeMap<LabelSet, LateAlert>,
+    /// Series whose condition has held since this earlier time. For one evaluation.
+    ongoing: BTreeMap<LabelSet, i64>,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct LateAlert {
@@ -60,19 +65,24 @@ struct Windows {
 impl LateAlerts {
     /// The start of the first window behind a series that fires because of late records.
     pub(crate) fn earliest_ms(&self, labels: &LabelSet) -> Option<i64> {
-        self.0.get(labels).map(|late| late.earliest_ms)
+        self.past.get(labels).map(|late| late.earliest_ms)
+    }
+
+    /// Since when the condition of a series has held, if this evaluation has found that to be earlier than was known.
+    pub(crate) fn take_active_ms(&mut self, labels: &LabelSet) -> Option<i64> {
+        self.ongoing.remove(labels)
     }
 
     /// Adds the series that are not among the points of the current window, and forgets those whose time is over.
     pub(crate) fn add_to(&mut self, points: &mut Vec<Point>, time_ms: i64) {
-        self.0.retain(|_, late| time_ms < late.until_ms);
-        let mut missing = self.0.clone();
+        self.past.retain(|_, late| time_ms < late.until_ms);
+        let mut missing = self.past.clone();
         points.iter().for_each(|point| _ = missing.remove(&point.labels));
         let point = |(labels, late): (_, LateAlert)| Point { labels, time_ms, value: late.value, histogram: None };
         points.extend(missing.into_iter().map(point));
     }
 
-    /// Evaluates the windows of the records that arrived after these sequences and are too old for the `current` request.
+    /// Evaluates the windows of the records that arrived after these sequences and are late for the `current` request.
     ///
     /// # Errors
     /// Why some of those windows were not evaluated.
@@ -84,52 +94,64 @@ impl LateAlerts {
         querier: &dyn Querier,
     ) -> Result<(), String> {
         let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(()) };
-        let (before, now_ms) = (current.range.start, current.range.end.0.div_euclid(1_000_000));
+        let now_ms = current.range.end.0.div_euclid(1_000_000);
+        // Every exporter is some seconds behind, which must not cost further scans.
+        let tolerated = schedule.interval + search.window / LATE_SHARE_OF_WINDOW;
+        let before = current.range.start.max(current.range.end.saturating_sub(tolerated));
+        let is_over = || querier.monotonic().saturating_sub(begun) > LATE_TIME_MAX;
+        let (mut outcome, can_slide) = (Ok(()), current.can_slide());
+        self.ongoing.clear();
         let (window_ms, interval_ms) = (millis(search.window), millis(schedule.interval));
         let step_ms = interval_ms * (window_ms / BACKTEST_WINDOW_STEPS_MAX / interval_ms).max(1);
         // A quarter of an interval allows for uneven evaluations.
         let until_ms = now_ms + window_ms - interval_ms / 4;
-        let late = Arrivals::Late { after: after.clone(), before };
-        for period in periods(current, late, step_ms.max(window_ms.min(60_000)), window_ms, records)? {
-            if querier.monotonic().saturating_sub(begun) > LATE_TIME_MAX {
-                return Err("they took too long".to_owned());
-            }
+        let late = SearchRequest {
+            range: TimeRange { start: Timestamp::MIN, end: before },
+            arrivals: Arrivals::Late { after: after.clone(), before },
+            ..current.clone()
+        };
+        for period in periods(late, step_ms.max(window_ms.min(60_000)), window_ms, records)? {
             // The windows are in step with the live evaluations. They begin early enough to see `for` pass.
+            let step_ms = if can_slide { step_ms } else { interval_ms * (window_ms / 4 / interval_ms).max(1) };
             let phase_ms = now_ms - now_ms.rem_euclid(1_000);
             let at_or_before = |time_ms: i64| time_ms - (time_ms - phase_ms).rem_euclid(step_ms);
             let last_ms = at_or_before((period.end + window_ms).min(now_ms));
             let count = (last_ms - at_or_before(period.start - millis(schedule.hold))) / step_ms + 1;
-            let count_max = if current.can_slide() { BACKTEST_STEPS_MAX } else { LATE_QUERIES_MAX.into() };
+            let count_max = if can_slide { BACKTEST_STEPS_MAX } else { BACKTEST_QUERIES_MAX };
+            if count > count_max {
+                outcome = Err(format!("they lie in more than {count_max} windows"));
+            }
             let count = count.clamp(1, count_max);
             let first_ms = last_ms - (count - 1) * step_ms;
             let windows = Windows { first_ms, step_ms, count: u32::try_from(count).unwrap_or(u32::MAX) };
-            let firing = |arrivals| {
-                let mut all = streaks(search, SearchRequest { arrivals, ..current.clone() }, windows, records)?;
-                let lasts = |streak: &Streak| streak.last_ms - streak.first_ms >= millis(schedule.hold);
-                all.retain(|_, streaks| {
-                    streaks.retain(lasts);
-                    !streaks.is_empty()
-                });
-                Ok::<_, String>(all)
-            };
-            let with_late = firing(Arrivals::All)?;
+            let firing =
+                |arrivals| streaks(search, SearchRequest { arrivals, ..current.clone() }, windows, (records, &is_over));
+            let lasts = |streak: &Streak| streak.last_ms - streak.first_ms >= millis(schedule.hold);
+            let mut with_late = firing(Arrivals::All)?;
+            with_late.retain(|labels, streaks| {
+                let ongoing = streaks.pop_if(|streak| streak.last_ms == phase_ms);
+                self.ongoing.extend(ongoing.map(|streak| (labels.clone(), streak.first_ms)));
+                streaks.retain(lasts);
+                !streaks.is_empty()
+            });
             if with_late.is_empty() {
                 continue;
             }
-            let without_late = firing(Arrivals::Punctual { after: after.clone(), before })?;
+            let mut without_late = firing(Arrivals::Punctual { after: after.clone(), before })?;
+            without_late.values_mut().for_each(|streaks| streaks.retain(lasts));
             for (labels, streaks) in with_late {
                 let known = without_late.get(&labels).map_or(&[][..], Vec::as_slice);
-                let is_firing = self.0.contains_key(&labels);
+                let is_firing = self.past.contains_key(&labels);
                 for streak in streaks.iter().filter(|streak| streak.is_news(known, is_firing)) {
                     let new = LateAlert { value: streak.value, earliest_ms: streak.first_ms - window_ms, until_ms };
-                    if self.0.len() < SEARCH_ROWS_MAX || self.0.contains_key(&labels) {
-                        let late = self.0.entry(labels.clone()).or_insert(new);
+                    if self.past.len() < SEARCH_ROWS_MAX || self.past.contains_key(&labels) {
+                        let late = self.past.entry(labels.clone()).or_insert(new);
                         *late = LateAlert { earliest_ms: late.earliest_ms.min(new.earliest_ms), ..new };
                     }
                 }
             }
         }
-        Ok(())
+        outcome
     }
 }
 
@@ -145,18 +167,16 @@ impl Streak {
 
 /// The periods in which late records match, in milliseconds, the newest first. Those whose windows overlap are one.
 fn periods(
-    current: &SearchRequest,
-    arrivals: Arrivals,
+    late: SearchRequest,
     width_ms: i64,
     window_ms: i64,
     records: &dyn Records,
 ) -> Result<Vec<Range<i64>>, String> {
     let step = TimeStep::utc(Duration::from_millis(width_ms.unsigned_abs()));
     let newest_first = Pipe::Sort(vec![SortKey { field: Field::Time, is_descending: true }]);
-    let tests = current.pipes.iter().take_while(|pipe| is_of_one_row(pipe)).cloned();
+    let tests = late.pipes.iter().take_while(|pipe| is_of_one_row(pipe)).cloned();
     let pipes = tests.chain([count_by(Some(StatGroup::TimeBucket(step))), newest_first]).collect();
-    let range = TimeRange { start: Timestamp::MIN, end: current.range.start };
-    let table = records.search(&SearchRequest { pipes, range, arrivals, ..current.clone() })?;
+    let table = records.search(&SearchRequest { pipes, ..late })?;
     let mut periods: Vec<Range<i64>> = Vec::new();
     for start in table.rows.iter().filter_map(|row| Timestamp::parse_rfc3339(&row.first()?.text)) {
         let (start_ms, is_full) = (start.0.div_euclid(1_000_000), periods.len() == LATE_PERIODS_MAX);
@@ -173,7 +193,7 @@ fn streaks(
     search: &Search,
     request: SearchRequest,
     Windows { first_ms, step_ms, count }: Windows,
-    records: &dyn Records,
+    (records, is_over): (&dyn Records, &dyn Fn() -> bool),
 ) -> Result<BTreeMap<LabelSet, Vec<Streak>>, String> {
     let ending = |end_ms| {
         let end = Timestamp::from_millis(end_ms);
@@ -181,6 +201,9 @@ fn streaks(
     };
     let (mut all, mut streak_count, mut end_ms) = (BTreeMap::<LabelSet, Vec<Streak>>::new(), 0, first_ms);
     let mut add = |table: &Table| {
+        if is_over() {
+            return Err("they took too long".to_owned());
+        }
         for Point { labels, value, .. } in search.points(table, end_ms)? {
             if !search.raises_alert(value) {
                 continue;

@@ -4,14 +4,16 @@
 //! therefore remembers its groups, and has the query engine add a row with 0 for each silent one. The memory is not saved:
 //! the first evaluation rebuilds it from the stored records.
 
-use super::{GroupTexts, Records, Role, Search, SearchRequest, Table, columns_of, is_aggregate};
+use super::{
+    Arrivals, GroupTexts, Records, Role, Search, SearchRequest, Sequences, Table, columns_of, is_aggregate, label_name,
+};
 use crate::alert::millis;
 use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
 use crate::rule::RuleKind;
-use model::{Comparison, Field, Filter, Literal, Pipe, TextTarget, TimeRange};
+use model::{Comparison, Field, Filter, LabelSet, Literal, Pipe, TextTarget, TimeRange};
 use std::collections::BTreeMap;
 
-/// If the whole retention cannot be searched in time, this fraction of it is.
+/// If the whole retention cannot be searched in time, this fraction of it is. The groups of the saved alerts are added then.
 const SHORT_LOOK_BACK: u32 = 24;
 
 /// What the `where` pipes after the last aggregate make of a row without records.
@@ -87,6 +89,16 @@ impl Search {
         self.at_zero.may_pass && self.at_zero.tests_count
     }
 
+    /// The group of an alert; `None` if a later pipe has renamed or removed a field of the groups.
+    pub(crate) fn group_of(&self, request: &SearchRequest, labels: &LabelSet) -> Option<GroupTexts> {
+        let columns = columns_of(&request.pipes[..=request.pipes.iter().position(is_aggregate)?]);
+        let text = |column: &(String, Role)| {
+            let value = labels.value(&label_name(&column.0)).map_or("", |value| &**value);
+            self.columns.contains(column).then(|| value.into())
+        };
+        columns.iter().filter(|(_, role)| matches!(role, Role::Label(_))).map(text).collect()
+    }
+
     /// Whether rows for silent groups would change the result of a rule of this kind.
     pub(crate) fn needs_silent_groups(&self, kind: &RuleKind) -> bool {
         self.at_zero.has_groups
@@ -97,29 +109,45 @@ impl Search {
     }
 }
 
-/// The groups of a search, each with the time in milliseconds of the last evaluation that found records of it.
+/// The groups of a search.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct KnownGroups(Option<BTreeMap<GroupTexts, i64>>);
+pub(crate) struct KnownGroups {
+    /// Each with the time in milliseconds of the last evaluation that found records of it.
+    known: Option<BTreeMap<GroupTexts, i64>>,
+    /// The newest sequences at the last evaluation.
+    evaluated: Option<Sequences>,
+}
 
 impl KnownGroups {
-    /// Answers a request with rows for the silent groups, and remembers the others.
-    pub(crate) fn search(&mut self, mut request: SearchRequest, records: &dyn Records) -> Result<Table, String> {
+    /// Answers a request with rows for the silent groups, and remembers the others. `alerted` are the groups that have an alert.
+    pub(crate) fn search(
+        &mut self,
+        mut request: SearchRequest,
+        newest: Option<Sequences>,
+        alerted: impl Iterator<Item = GroupTexts>,
+        records: &dyn Records,
+    ) -> Result<Table, String> {
         let (retention, now_ms) = (request.group_retention, request.range.end.0.div_euclid(1_000_000));
         if retention.is_zero() {
             return records.search(&request);
         }
-        let known = match &mut self.0 {
-            Some(known) => known,
-            None => {
-                let since = |period| {
-                    let range = TimeRange { start: request.range.start.saturating_sub(period), ..request.range };
-                    records.search(&SearchRequest { range, ..request.clone() })
-                };
-                let mut known = BTreeMap::new();
-                remember(&mut known, since(retention).or_else(|_| since(retention / SHORT_LOOK_BACK))?.groups, now_ms);
-                self.0.insert(known)
-            }
+        let since = |period, arrivals| {
+            let range = TimeRange { start: request.range.start.saturating_sub(period), ..request.range };
+            records.search(&SearchRequest { range, arrivals, ..request.clone() }).map(|table| table.groups)
         };
+        let earlier = match (&self.known, self.evaluated.take()) {
+            (None, _) => since(retention, Arrivals::All).or_else(|_| {
+                since(retention / SHORT_LOOK_BACK, Arrivals::All).map(|groups| alerted.chain(groups).collect())
+            })?,
+            // A group may so far have sent only a backlog. Failing to find it must not stop the rule.
+            (Some(_), Some(after)) if Some(&after) != newest.as_ref() => {
+                since(retention, Arrivals::Late { after, before: request.range.start }).unwrap_or_default()
+            }
+            (Some(_), _) => Vec::new(),
+        };
+        let known = self.known.get_or_insert_default();
+        remember(known, earlier, now_ms);
+        self.evaluated = newest;
         known.retain(|_, seen_ms| now_ms.saturating_sub(*seen_ms) <= millis(retention));
         request.expected_groups = known.keys().cloned().collect();
         let mut table = records.search(&request)?;

@@ -26,6 +26,7 @@ struct Store {
     clock: Cell<Duration>,
     searches: Cell<usize>,
     is_receiver_behind: Cell<bool>,
+    fails_to_slide: Cell<bool>,
 }
 
 const OWN: model::CollectorId = model::CollectorId(7);
@@ -67,6 +68,9 @@ impl Records for Store {
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
     ) -> Result<(), String> {
+        if self.fails_to_slide.get() {
+            return Err("no memory".to_owned());
+        }
         for shift in (0..count).map(|number| step * number) {
             let [start, end] = [first.range.start, first.range.end].map(|time| time.saturating_add(shift));
             each(&self.search(&SearchRequest { range: TimeRange { start, end }, ..first.clone() })?);
@@ -257,6 +261,25 @@ fn for_is_measured_in_the_time_of_late_records() {
         (0..minutes * 12).for_each(|number| collector.arrives(40 * MINUTE + number * 5_000));
         assert_eq!(collector.told(101).iter().map(|alert| alert.state.name()).collect::<Vec<_>>(), states);
     }
+}
+
+#[test]
+fn for_counts_from_the_time_of_late_records_that_are_still_in_the_window() {
+    let mut collector = Collector::with("search: error, window: 10m, for: 8m");
+    collector.told(100);
+    collector.arrives(95 * MINUTE - 1);
+    let is_told = [101, 102, 103].map(|minute| !collector.told(minute).is_empty());
+    assert_eq!(is_told, [false, false, true]);
+}
+
+#[test]
+fn late_records_are_tried_again_after_a_failure() {
+    let mut collector = over_ten("");
+    (0..15).for_each(|second| collector.arrives(40 * MINUTE + second * 1_000));
+    collector.store.fails_to_slide.set(true);
+    assert_eq!(collector.values(101..=101), [0.0]);
+    collector.store.fails_to_slide.set(false);
+    assert_eq!(collector.values(102..=103), [15.0, 0.0]);
 }
 
 #[test]

@@ -202,7 +202,7 @@ impl<'a> Trace<'a> {
             Spanset::By(name, by) => {
                 let mut groups = BTreeMap::<String, Set>::new();
                 for span in std::mem::take(&mut set.spans) {
-                    let (value, mut key) = (self.value(by, span, &[]), String::new());
+                    let (value, mut key) = (self.group(by, span), String::new());
                     value.plain_text(&mut key);
                     guard.spend(key.len())?;
                     let attributes = || set.attributes.iter().cloned().chain([(name.clone(), value)]).collect();
@@ -254,19 +254,41 @@ impl<'a> Trace<'a> {
             SpanExpr::TraceDuration => Value::Int(*self.duration.get_or_init(|| duration_of(self.spans))),
             SpanExpr::ChildCount => Value::Int(self.tree().child_counts[span].into()),
             SpanExpr::Binary(left, operator, right) if operator.is_arithmetic() => {
-                self.value(left, span, set).calculate(*operator, &self.value(right, span, set))
+                match (self.value(left, span, set), self.value(right, span, set)) {
+                    (Value::Array(all), one) => {
+                        Value::Array(all.iter().map(|each| each.calculate(*operator, &one)).collect())
+                    }
+                    (one, Value::Array(all)) => {
+                        Value::Array(all.iter().map(|each| one.calculate(*operator, each)).collect())
+                    }
+                    (left, right) => left.calculate(*operator, &right),
+                }
             }
             SpanExpr::Aggregate(_, Aggregate::Count, _) => Value::Int(i64::try_from(set.len()).unwrap_or(i64::MAX)),
             SpanExpr::Aggregate(_, aggregate, of) => {
                 let mut figure = Figure::default();
-                set.iter()
-                    .filter_map(|span| self.value(of, *span, &[]).as_number())
-                    .for_each(|number| figure.add(number));
+                for span in set {
+                    elements(&self.value(of, *span, &[]))
+                        .iter()
+                        .filter_map(Value::as_number)
+                        .for_each(|number| figure.add(number));
+                }
                 figure.value(*aggregate).map_or(Value::Empty, Value::Double)
             }
             SpanExpr::Matches(_) | SpanExpr::RootMatches(_) | SpanExpr::Not(_) | SpanExpr::Binary(..) => {
                 Value::Bool(self.holds(expr, span, set))
             }
+        }
+    }
+
+    /// The value by which a span is grouped. Of several events or links, the first counts.
+    pub(super) fn group(&self, expr: &SpanExpr, span: usize) -> Value {
+        let is_repeated = |key: &str| key.starts_with("events.") || key.starts_with("links.");
+        match (expr, self.value(expr, span, &[])) {
+            (SpanExpr::Field(Field::Attribute(key)), Value::Array(all)) if is_repeated(key) => {
+                all.into_iter().next().unwrap_or(Value::Empty)
+            }
+            (_, value) => value,
         }
     }
 
@@ -309,15 +331,50 @@ pub(super) fn joined(sets: Vec<Set>) -> Vec<usize> {
     spans
 }
 
+/// Those of a list, or the value itself.
+pub(super) fn elements(value: &Value) -> &[Value] {
+    if let Value::Array(elements) = value { elements } else { std::slice::from_ref(value) }
+}
+
+/// The elements that have an order among each other, sorted: texts, texts as numbers, numbers, and booleans.
+fn sorted_kinds(all: &[Value]) -> [Vec<&Value>; 4] {
+    let of_kind = |is_text: bool, is_number: bool| {
+        let is_own = |value: &&Value| {
+            matches!(value, Value::Str(_)) == is_text
+                && if is_number {
+                    value.as_number().is_some_and(|number| !number.is_nan())
+                } else {
+                    matches!(value, Value::Str(_) | Value::Bool(_))
+                }
+        };
+        let mut own: Vec<&Value> = all.iter().filter(is_own).collect();
+        own.sort_by(|one, other| match one.as_number().zip(other.as_number()).filter(|_| is_number) {
+            Some((one, other)) => one.total_cmp(&other),
+            None => order(one, other).unwrap_or(Ordering::Equal),
+        });
+        own
+    };
+    [of_kind(true, false), of_kind(true, true), of_kind(false, true), of_kind(false, false)]
+}
+
 /// `!=` needs all elements of a list to differ. Any other comparison needs one element.
 fn compares(left: &Value, operator: BinaryOperator, right: &Value) -> bool {
-    fn elements(value: &Value) -> &[Value] {
-        if let Value::Array(elements) = value { elements } else { std::slice::from_ref(value) }
-    }
     let any = |operator: BinaryOperator| {
-        let holds =
-            |left| elements(right).iter().any(|right| order(left, right).is_some_and(|order| operator.holds(order)));
-        elements(left).iter().any(holds)
+        let holds = |left: &Value, right: &Value| order(left, right).is_some_and(|order| operator.holds(order));
+        match (elements(left), elements(right)) {
+            ([left], right) => right.iter().any(|right| holds(left, right)),
+            (left, [right]) => left.iter().any(|left| holds(left, right)),
+            // Trying each pair would take too long. Only the least, the greatest and an equal element can decide.
+            (left, right) => sorted_kinds(right).iter().any(|sorted| {
+                left.iter().any(|left| {
+                    let equal = sorted.partition_point(|right| order(left, right) == Some(Ordering::Greater));
+                    [sorted.first(), sorted.last(), sorted.get(equal)]
+                        .into_iter()
+                        .flatten()
+                        .any(|right| holds(left, right))
+                })
+            }),
+        }
     };
     match operator {
         BinaryOperator::NotEqual => *left != Value::Empty && *right != Value::Empty && !any(BinaryOperator::Equal),

@@ -110,19 +110,19 @@ struct Step {
 
 impl Table {
     /// Counts a span, and returns the memory that this took.
-    fn add(
-        &mut self,
-        TraceMetricRequest { metric, windows, .. }: TraceMetricRequest<'_>,
-        trace: &Trace<'_>,
-        span: usize,
-    ) -> u64 {
-        let step = windows.holding(Timestamp(trace.spans[span].start));
-        let Some((step, number)) = step.zip(trace.value(&metric.of, span, &[]).as_number()) else { return 0 };
-        let mut labels: Vec<Value> = metric.labels.iter().map(|(_, value)| trace.value(value, span, &[])).collect();
+    fn add(&mut self, request: TraceMetricRequest<'_>, trace: &Trace<'_>, span: usize) -> u64 {
+        let TraceMetricRequest { metric, windows, .. } = request;
+        let Some(step) = windows.holding(Timestamp(trace.spans[span].start)) else { return 0 };
+        let labels = || metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
+        let value = trace.value(&metric.of, span, &[]);
+        let numbers = super::evaluate::elements(&value).iter().filter_map(Value::as_number);
+        numbers.map(|number| self.add_number(metric, labels(), step, number)).sum()
+    }
+
+    fn add_number(&mut self, metric: &TraceMetric, mut labels: Vec<Value>, step: u32, number: f64) -> u64 {
         if metric.function == MetricFunction::Histogram {
             // As in Tempo, the bound of a duration is a power of two in nanoseconds.
-            let is_duration = metric.of == model::SpanExpr::Field(model::Field::Record(model::RecordField::Duration));
-            let unit = if is_duration { 1e9 } else { 1.0 };
+            let unit = if metric.is_duration { 1e9 } else { 1.0 };
             labels.push(Value::Double(if number > 0.0 { (number * unit).log2().ceil().exp2() / unit } else { 0.0 }));
         }
         let (mut key, mut bytes) = (String::new(), 0);

@@ -169,7 +169,10 @@ impl Parser<'_> {
         };
         self.stages(&mut logs)?;
         self.expect(")")?;
-        let is_unwrapped = logs.stages.iter().any(|stage| matches!(stage, Stage::Change(Change(Action::Unwrap(..)))));
+        let is_unwrap = |stage: &Stage| matches!(stage, Stage::Change(Change(Action::Unwrap(..))));
+        let is_unwrapped = logs.stages.iter().any(is_unwrap);
+        // It removes its label, which the filters after it may still test. A line without a sample never counts anyway.
+        logs.stages.sort_by_key(is_unwrap);
         let refuse = |problem: &str| LogqlError::at(self.text, name.offset, format!("{} {problem}", name.written));
         let function = match is_unwrapped {
             true => of_values.ok_or_else(|| refuse("does not support unwrap"))?,

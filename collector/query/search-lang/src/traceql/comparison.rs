@@ -117,7 +117,14 @@ fn on_field(
         Field::Record(RecordField::Kind) => Some(("unspecified", SpanKind::ALL.map(SpanKind::name).to_vec())),
         _ => None,
     };
+    // Every span has a status message too, which may be empty.
+    let is_message = matches!(field, Field::Attribute(key) if &**key == "status_message");
+    // A number is compared with a duration as nanoseconds.
+    let nanos = duration(value).filter(|_| Literal::number(text).is_none());
     let holds = match (operator, value, &keywords) {
+        (Operator::Equal | Operator::NotEqual, Token::Text(_), _) if is_message && text.is_empty() => {
+            not(exists.clone())
+        }
         (Operator::Equal | Operator::NotEqual, Token::Word("nil"), _) => {
             let exists = if keywords.is_some() { Filter::All } else { exists };
             return Ok(if operator == Operator::Equal { not(exists) } else { exists });
@@ -127,7 +134,11 @@ fn on_field(
             return Err(invalid(&format!("expected one of {unset}, {}", names[1..].join(", "))));
         }
         (Operator::Equal | Operator::NotEqual, ..) => {
-            Filter::Equals { field: field.clone(), value: whole_id(field, text).into() }
+            let equal = |value: String| Filter::Equals { field: field.clone(), value: value.into() };
+            match nanos {
+                Some(nanos) => Filter::Or(vec![equal(text.into()), equal(nanos.to_string())]),
+                None => equal(whole_id(field, text)),
+            }
         }
         (Operator::Matches | Operator::MatchesNot, Token::Text(_), _) => {
             // Checked alone, so that it cannot close the group that anchors it.
@@ -135,7 +146,7 @@ fn on_field(
             regex::check(&slashed, cost)
                 .map_err(|error| invalid(error.message.trim_end_matches("; quote it to search for the text")))?;
             let regex =
-                Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?:{text})$").into() };
+                Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?s:{text})$").into() };
             match names_in(text).filter(|_| *field == Field::Service) {
                 Some(values) => Filter::Or(vec![regex, Filter::OneOf { field: Field::Service, values }]),
                 None => regex,
@@ -153,12 +164,16 @@ fn on_field(
             };
             let literal =
                 literal.ok_or_else(|| invalid("only numbers, durations and strings can be compared with < or >"))?;
-            Filter::Compare { field: field.clone(), comparison, literal }
+            let compared = |literal| Filter::Compare { field: field.clone(), comparison, literal };
+            match nanos {
+                Some(nanos) => Filter::Or(vec![compared(literal), compared(Literal::Number(nanos))]),
+                None => compared(literal),
+            }
         }
         (Operator::Compare(_), ..) => return Err(invalid("status and kind can only be compared with = or !=")),
     };
     Ok(match operator {
-        Operator::NotEqual | Operator::MatchesNot if keywords.is_some() => not(holds),
+        Operator::NotEqual | Operator::MatchesNot if keywords.is_some() || is_message => not(holds),
         Operator::NotEqual | Operator::MatchesNot => Filter::And(vec![exists, not(holds)]),
         Operator::Equal | Operator::Matches | Operator::Compare(_) => holds,
     })

@@ -154,10 +154,14 @@ impl Parser<'_> {
         let Some(operators) = ARITHMETIC.get(level) else { return self.unary() };
         let mut left = self.arithmetic(level + 1)?;
         loop {
-            // In `.a -1` the sign is part of the number.
-            let is_negative =
-                level == 0 && matches!(self.tokens.last(), Some((Token::Word(word), _)) if word.starts_with('-'));
-            let Some(operator) = self.take_of(operators).or(is_negative.then_some(BinaryOperator::Add)) else {
+            // In `.a -1` the sign is part of the next word.
+            let mut minus = None;
+            if let (0, Some((Token::Word(word), _))) = (level, self.tokens.last_mut())
+                && let Some(rest) = word.strip_prefix('-')
+            {
+                (*word, minus) = (rest, Some(BinaryOperator::Subtract));
+            }
+            let Some(operator) = minus.or_else(|| self.take_of(operators)) else {
                 return Ok(left);
             };
             // A power binds from right to left.

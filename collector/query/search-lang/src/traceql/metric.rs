@@ -38,28 +38,29 @@ impl Parser<'_> {
         let counts = matches!(function, MetricFunction::Rate | MetricFunction::Aggregate(Aggregate::Count));
         let mut of = if counts { SpanExpr::Constant(Value::Int(1)) } else { self.value()? };
         // Series show durations in seconds.
-        if is_duration(&of) {
+        let is_duration = is_duration(&of);
+        if is_duration {
             of = SpanExpr::binary(of, BinaryOperator::Divide, SpanExpr::Constant(Value::Double(NANOS_PER_SECOND)));
         }
         if let MetricFunction::Quantiles(shares) = &mut function {
             self.expect(",")?;
             while shares.is_empty() || self.take(",") {
                 self.count_operator()?;
-                shares.push(self.number("a quantile from 0 to 1", |share| (0.0..=1.0).contains(&share))?);
+                shares.push(self.number("a quantile from 0 to 1", 1.0, |share| (0.0..=1.0).contains(&share))?);
             }
         }
         self.expect(")")?;
         let labels = if self.take_word("by") { self.labels()? } else { Vec::new() };
         let mut stages = Vec::new();
-        while let Some(stage) = self.metric_stage()? {
+        while let Some(stage) = self.metric_stage(if is_duration { NANOS_PER_SECOND } else { 1.0 })? {
             self.count_operator()?;
             stages.push(stage);
         }
-        Ok(Some(TraceMetric { function, of, labels, stages }))
+        Ok(Some(TraceMetric { function, of, is_duration, labels, stages }))
     }
 
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number above 0")]
-    fn metric_stage(&mut self) -> Parsed<Option<MetricStage>> {
+    fn metric_stage(&mut self, unit_nanos: f64) -> Parsed<Option<MetricStage>> {
         let operator = match self.tokens.last().and_then(|(token, _)| Operator::of(token)) {
             Some(Operator::Equal) => Some(BinaryOperator::Equal),
             Some(Operator::NotEqual) => Some(BinaryOperator::NotEqual),
@@ -68,7 +69,7 @@ impl Parser<'_> {
         };
         if let Some(operator) = operator {
             self.advance();
-            return Ok(Some(MetricStage::Keep(operator, self.number("a number or a duration", |_| true)?)));
+            return Ok(Some(MetricStage::Keep(operator, self.number("a number or a duration", unit_nanos, |_| true)?)));
         }
         if !self.take("|") {
             return Ok(None);
@@ -83,19 +84,18 @@ impl Parser<'_> {
         };
         self.advance();
         self.expect("(")?;
-        let count = self.number("a count above 0", |count| count >= 1.0 && count.fract() == 0.0)?;
+        let count = self.number("a count above 0", 1.0, |count| count >= 1.0 && count.fract() == 0.0)?;
         self.expect(")").map(|()| Some(stage(count as usize)))
     }
 
-    /// A constant. A duration is in seconds.
-    fn number(&mut self, expected: &str, is_valid: fn(f64) -> bool) -> Parsed<f64> {
+    /// A constant. A duration is in units of `unit_nanos`.
+    fn number(&mut self, expected: &str, unit_nanos: f64, is_valid: fn(f64) -> bool) -> Parsed<f64> {
         let Some((Token::Word(word), span)) = self.tokens.last().cloned() else {
             return Err(self.unexpected(expected));
         };
         self.advance();
-        let number = number_of(with_leading_zero(word).as_deref().unwrap_or(word)).and_then(|(number, is_duration)| {
-            Some(number.as_number()? / if is_duration { NANOS_PER_SECOND } else { 1.0 })
-        });
+        let number = number_of(with_leading_zero(word).as_deref().unwrap_or(word))
+            .and_then(|(number, is_duration)| Some(number.as_number()? / if is_duration { unit_nanos } else { 1.0 }));
         number
             .filter(|number| is_valid(*number))
             .ok_or_else(|| SearchLangError::new(span, format!("expected {expected}")))

@@ -33,9 +33,9 @@ fn selectors_are_the_filters_of_our_own_search() {
     check("{ status != error && kind = unspecified }", "NOT status=error NOT kind:*");
     check(r#"{ ."my \"key\"".b = "a\\b" }"#, r#""my \"key\".b"="a\\b""#);
     check("{ .a != 1 } | { .b = nil } | { .c/d != nil }", "a:* NOT a=1 NOT b:* c/d:*");
-    check(r#"{ .url =~ "a\\.b|c\d" }"#, r"url:/^(?:a\.b|c\d)$/");
-    check(r#"{ .url !~ "a" }"#, "url:* NOT url:/^(?:a)$/");
-    check(r#"{ .service.name =~ "a\\.b|c" }"#, r"service:/^(?:a\.b|c)$/ OR service in (a.b, c)");
+    check(r#"{ .url =~ "a\\.b|c\d" }"#, r"url:/^(?s:a\.b|c\d)$/");
+    check(r#"{ .url !~ "a" }"#, "url:* NOT url:/^(?s:a)$/");
+    check(r#"{ .service.name =~ "a\\.b|c" }"#, r"service:/^(?s:a\.b|c)$/ OR service in (a.b, c)");
     check(
         "{ .size > 10*1024 * 2^2 && duration < 2 * 50ms && .n = 7/2 -1 && .x < 1e-3 }",
         "size>40960 duration<100ms n=2 x<0.001",

@@ -61,7 +61,7 @@ pub(super) fn integer(value: &Value) -> i64 {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "as in Go")]
-fn float(value: &Value) -> f64 {
+pub(super) fn float(value: &Value) -> f64 {
     match value {
         Value::Int(number) | Value::Duration(number) => *number as f64,
         Value::Float(number) => *number,

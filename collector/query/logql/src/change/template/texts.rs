@@ -11,6 +11,16 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
     if let ("default", [fallback, value]) = (name, arguments) {
         return Ok(Some(if value.is_true() { value } else { fallback }.clone()));
     }
+    // Labels are texts, so `eq` compares texts. But a float and an integer may be printed differently.
+    if let (
+        "eq" | "ne",
+        [one @ Value::Float(_), other @ Value::Int(_)] | [one @ Value::Int(_), other @ Value::Float(_)],
+    ) = (name, arguments)
+    {
+        return Ok(Some(Value::Bool(
+            super::numbers::float(one).total_cmp(&super::numbers::float(other)).is_eq() == (name == "eq"),
+        )));
+    }
     let texts = arguments.iter().map(text_of).collect::<Result<Vec<_>, _>>()?;
     let texts: Vec<&str> = texts.iter().map(|text| &**text).collect();
     let number = |place: usize| isize::try_from(integer(&arguments[place])).unwrap_or(isize::MAX);

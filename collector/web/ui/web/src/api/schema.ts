@@ -2431,7 +2431,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
+        /** Tempo: TraceQL metrics, with one value for the range */
         get: operations["query_tempo_metrics"];
         put?: never;
         post?: never;
@@ -2448,7 +2448,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Tempo: TraceQL metrics (not supported; the error suggests an alternative) */
+        /** Tempo: TraceQL metrics over time */
         get: operations["query_tempo_metrics_range"];
         put?: never;
         post?: never;
@@ -3064,7 +3064,7 @@ export interface components {
              */
             sent_seconds_ago: number | null;
             /**
-             * @description `unsent` while the alert is pending or silenced, and after a restart until it is sent again.
+             * @description `unsent` while the alert is pending or silenced, and after a restart until its rule is evaluated.
              * @enum {string}
              */
             state: "sent" | "waiting" | "failing" | "refused" | "unsent";
@@ -3732,6 +3732,11 @@ export interface components {
             warnings: string[] | null;
         };
         Journey: {
+            /**
+             * @description More traces are linked than are shown.
+             * @default false
+             */
+            has_more: boolean;
             traces: components["schemas"]["JourneyTrace"][];
         };
         JourneyProxy: {
@@ -3812,6 +3817,11 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             /** Format: int64 */
             duration_nano: number;
+            /**
+             * @description The trace has more spans or log records than the steps account for.
+             * @default false
+             */
+            has_more: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             relation: components["schemas"]["Relation"];
@@ -4911,8 +4921,11 @@ export interface components {
             query: string;
             /** @description Present if it was saved through the API. */
             saved: components["schemas"]["RuleOrigin"] | null;
-            /** @enum {string} */
-            signal: "metrics" | "logs" | "spans";
+            /**
+             * @description `metrics` for PromQL, `logql` for LogQL, and otherwise the records of the search.
+             * @enum {string}
+             */
+            signal: "metrics" | "logql" | "logs" | "spans";
             /**
              * Format: double
              * @description The window of a search rule.
@@ -5224,6 +5237,10 @@ export interface components {
             /** @description Always `success`. */
             status: string;
         };
+        TempoMetrics: {
+            metrics: components["schemas"]["TempoProgress"];
+            series: components["schemas"]["TempoSeries"][];
+        };
         /** @description A result is incomplete when its job is not completed. */
         TempoProgress: {
             /** Format: uint32 */
@@ -5231,9 +5248,25 @@ export interface components {
             /** Format: uint32 */
             totalJobs: number;
         };
+        TempoSample: {
+            timestampMs: string;
+            /** Format: double */
+            value: number;
+        };
         TempoScope: {
             name: string;
             tags: string[];
+        };
+        TempoSeries: {
+            /** @description As the attributes in OTLP's JSON. */
+            labels: unknown[];
+            /** @description From `query_range`. */
+            samples?: components["schemas"]["TempoSample"][];
+            /**
+             * Format: double
+             * @description From `query`.
+             */
+            value?: number;
         };
         TempoServiceStats: {
             /** Format: uint64 */
@@ -5250,6 +5283,8 @@ export interface components {
             startTimeUnixNano: string;
         };
         TempoSpanSet: {
+            /** @description The values of `by` and of aggregates. */
+            attributes?: unknown[];
             /** Format: uint64 */
             matched: number;
             spans: components["schemas"]["TempoSpan"][];
@@ -5263,9 +5298,9 @@ export interface components {
             serviceStats: {
                 [key: string]: components["schemas"]["TempoServiceStats"];
             };
-            /** @description For older clients. */
-            spanSet: components["schemas"]["TempoSpanSet"];
-            /** @description Always one, with the matches of all selectors. */
+            /** @description The first span set, for older clients. */
+            spanSet: components["schemas"]["TempoSpanSet"] | null;
+            /** @description One, unless the query has `by`. */
             spanSets: components["schemas"]["TempoSpanSet"][];
             startTimeUnixNano: string;
             traceID: string;
@@ -5348,6 +5383,11 @@ export interface components {
         Traces: {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
+            /**
+             * @description More traces match than the limit allows.
+             * @default false
+             */
+            has_more: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
@@ -13328,30 +13368,74 @@ export interface operations {
     };
     query_tempo_metrics: {
         parameters: {
-            query?: never;
+            query?: {
+                end?: string;
+                /** @description A query in TraceQL, such as `{ status = error } | rate() by (resource.service.name)`. */
+                q?: string;
+                /** @description The same as `q`. */
+                query?: string;
+                /** @description The length of the range if `start` is missing; an hour by default. */
+                since?: string;
+                /** @description In seconds or nanoseconds since 1970, or in RFC 3339. */
+                start?: string;
+                /** @description A duration such as `30s`, or seconds. `query` ignores it. */
+                step?: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;
         };
         requestBody?: never;
         responses: {
+            /** @description The series. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TempoMetrics"];
+                };
+            };
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
         };
     };
     query_tempo_metrics_range: {
         parameters: {
-            query?: never;
+            query?: {
+                end?: string;
+                /** @description A query in TraceQL, such as `{ status = error } | rate() by (resource.service.name)`. */
+                q?: string;
+                /** @description The same as `q`. */
+                query?: string;
+                /** @description The length of the range if `start` is missing; an hour by default. */
+                since?: string;
+                /** @description In seconds or nanoseconds since 1970, or in RFC 3339. */
+                start?: string;
+                /** @description A duration such as `30s`, or seconds. `query` ignores it. */
+                step?: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;
         };
         requestBody?: never;
         responses: {
+            /** @description The series. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TempoMetrics"];
+                };
+            };
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
         };
     };
     search_tempo_traces: {

@@ -85,7 +85,10 @@ const text = texts<Record<string, Remedy>>({
     ],
     clock_ahead: ['Timestamp in the future', 'Correct the sender’s clock.'],
     unreadable: ['Malformed record', 'The sender produces malformed messages; update its exporter.'],
-    duplicate: ['Copies of spans that are already stored', 'Nothing is lost. If this keeps rising, look for a second exporter.'],
+    duplicate: [
+      'Copies of spans that are already stored',
+      'Nothing is lost. If this keeps rising, look for a second exporter.',
+    ],
     series_limit: ['Series limit reached', 'Send fewer series, or raise collector.metrics.series and memory.budget.'],
     undecodable: [
       'Accepted records cannot be decoded',
@@ -152,7 +155,10 @@ const text = texts<Record<string, Remedy>>({
     too_old: ['보존 기간이 지난 타임스탬프', '보존 기간을 늘리거나 클라이언트의 시계를 동기화하세요.'],
     clock_ahead: ['미래 시각의 타임스탬프', '클라이언트의 시계를 동기화하세요.'],
     unreadable: ['레코드 형식 오류', '클라이언트의 메시지가 잘못되었습니다. 익스포터를 업데이트하세요.'],
-    duplicate: ['이미 저장된 스팬의 사본', '유실된 데이터는 없습니다. 계속 늘어나면 익스포터가 중복 설정되어 있는지 확인하세요.'],
+    duplicate: [
+      '이미 저장된 스팬의 사본',
+      '유실된 데이터는 없습니다. 계속 늘어나면 익스포터가 중복 설정되어 있는지 확인하세요.',
+    ],
     series_limit: ['시계열 한도 초과', '시계열 수를 줄이거나 collector.metrics.series와 memory.budget을 늘리세요.'],
     undecodable: ['수신한 레코드 디코딩 실패', '상위 버전에서 기록한 레코드입니다. 해당 버전으로 다시 실행하세요.'],
   },

@@ -32,9 +32,14 @@ interface Part {
 }
 
 export function Journey({ id }: { id: string }) {
-  const { value: journey, error, again } = useLoad(
+  const {
+    value: journey,
+    error,
+    again,
+  } = useLoad(
     `journey ${id}`,
-    async (signal) => (await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[]; has_more: boolean },
+    async (signal) =>
+      (await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[]; has_more: boolean },
   );
   if (!journey) return error ? <ErrorNotice error={error} again={again} /> : null;
   const value = journey.traces;
