@@ -90,7 +90,15 @@ impl OwnMetrics {
                 .chain([own.as_str()])
                 .for_each(|tenant| by_tenant.entry(tenant).or_default().push((series, value)));
         }
-        for (name, samples) in by_tenant {
+        for (name, mut samples) in by_tenant {
+            // A tenant that has not used the cache gets none of its series.
+            let is_of_cache = |series: &str| series.starts_with("outrigger_cache_") && series.contains("tenant=\"");
+            if name != own.as_str() && samples.iter().all(|(series, value)| !is_of_cache(series) || *value == 0.0) {
+                samples.retain(|(series, _)| !is_of_cache(series));
+            }
+            if samples.is_empty() {
+                continue;
+            }
             let name = if name == own.as_str() { Some(own.clone()) } else { name.parse().ok() };
             // A tenant that cannot be added has no other data either.
             let Some(tenant) = name.and_then(|name| self.ingest.tenants().ensure(&name).ok()) else { continue };

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 /// The keys of a backend belong to this tenant.
-const BACKEND_TENANT: &str = "default";
+const DEFAULT_TENANT: &str = "default";
 
 /// Shows what is counted anyway, for as long as the cache lives.
 pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
@@ -29,7 +29,12 @@ fn number(count: usize) -> u64 {
 }
 
 fn read(cache: &Cache, samples: &mut Samples) {
-    cache.tenants.all().iter().for_each(|tenant| read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples));
+    let tenants = cache.tenants.all();
+    tenants.iter().for_each(|tenant| read_tenant(cache, tenant.name.as_str(), &tenant.counters(), samples));
+    // A counter must be seen at 0, or a rate misses its first increase.
+    if !tenants.iter().any(|tenant| tenant.name.as_str() == DEFAULT_TENANT) {
+        read_tenant(cache, DEFAULT_TENANT, &Counters::new(&cache.tenants.shared().settings.namespaces), samples);
+    }
     let limit = cache.tenants.shared().settings.memory.bytes_max();
     samples.count(&Metric::StoppedScripts.def(), &[], cache.tenants.counters().tally.stopped_scripts);
     samples.count(&Metric::Clients.def(), &[], number(cache.clients.count()));
@@ -38,7 +43,7 @@ fn read(cache: &Cache, samples: &mut Samples) {
     if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
         for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
             for (result, count) in ReadOutcome::NAMES.iter().zip(counts) {
-                samples.count(&Metric::Reads.def(), &[BACKEND_TENANT, namespace, result], count);
+                samples.count(&Metric::Reads.def(), &[DEFAULT_TENANT, namespace, result], count);
             }
         }
         let (keys, bytes) = near.size();
@@ -74,7 +79,7 @@ fn read_tenant(cache: &Cache, tenant: &str, counters: &Counters, samples: &mut S
     samples.count(&Metric::Keys.def(), &[tenant], number(*keys));
     samples.count(&Metric::RemovedKeys.def(), &[tenant, "expired"], counts.expired);
     samples.count(&Metric::RemovedKeys.def(), &[tenant, "evicted"], counts.evicted);
-    let reads = cache.backend.as_ref().filter(|_| tenant == BACKEND_TENANT).map(|backend| backend.reads.groups());
+    let reads = cache.backend.as_ref().filter(|_| tenant == DEFAULT_TENANT).map(|backend| backend.reads.groups());
     let mut show = |namespace: &str, counts: &Counts| {
         let behind = reads.and_then(|groups| groups.iter().find(|group| group.name == namespace));
         let (hits, misses) = behind.map_or((counts.hits, counts.misses), |group| {
