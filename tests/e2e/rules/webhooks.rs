@@ -68,16 +68,22 @@ mod suite_prometheus {
         let (_manager, manager) = alertmanager(dir.path());
         let rules = json!({ "webhooks": [format!("http://{own}")], "webhook_route": route, "alertmanagers": [format!("http://{manager}")] });
         let process = OutriggerProcess::start_accepting(&plan(dir.path(), rules), DEADLINE).unwrap();
-        let expect = |wanted: &[&str]| {
-            let [ours, theirs] = [&ours, &theirs].map(|received| {
+        let mut ended = std::collections::BTreeSet::new();
+        let mut expect = |wanted: &[&str]| {
+            let [ours, mut theirs] = [&ours, &theirs].map(|received| {
                 let mut messages: Vec<Value> =
-                    wanted.iter().map(|_| received.recv_timeout(DEADLINE * 6).unwrap()).collect();
+                    wanted.iter().map(|_| received.recv_timeout(DEADLINE).unwrap()).collect();
                 messages.sort_by_key(summary);
                 messages
             });
-            for ((ours, theirs), wanted) in ours.iter().zip(&theirs).zip(wanted) {
+            for ((ours, theirs), wanted) in ours.iter().zip(&mut theirs).zip(wanted) {
+                // Alertmanager repeats a resolution that was resent to it just before a message of its group.
+                let alerts = theirs["alerts"].as_array_mut().unwrap();
+                let count = alerts.len();
+                alerts.retain(|alert| alert["status"] == "firing" || ended.insert(alert["fingerprint"].to_string()));
+                let common = (alerts.len() == count).then_some("commonLabels");
                 assert_eq!([summary(ours), summary(theirs)], [*wanted; 2]);
-                for key in ["version", "groupKey", "groupLabels", "commonLabels", "truncatedAlerts"] {
+                for key in ["version", "groupKey", "groupLabels", "truncatedAlerts"].into_iter().chain(common) {
                     assert_eq!(ours[key], theirs[key], "{key}");
                 }
             }
