@@ -53,12 +53,29 @@ impl CommandTelemetry {
     /// in a new one.
     pub(crate) fn show(&self, completed: &CompletedCommand<'_>, is_sampled: bool) {
         self.tail.show(completed);
-        let is_notable = matches!(completed.outcome, Outcome::Error(_)) || is_slow(completed.summary, completed.took);
         if let Some(trace) = TraceContext::current() {
             self.spans.report(completed, &trace);
-        } else if is_sampled || (is_notable && self.spans.has_room(Instant::now())) {
+        } else if (completed.failure().is_some() || is_slow(completed.summary, completed.took))
+            && self.spans.has_room(Instant::now())
+        {
             self.spans.report(completed, &TraceContext::begin());
+        } else if is_sampled {
+            // Without its weight, the sample would make failures a thousand times too frequent.
+            self.spans.report(completed, &TraceContext::begin_one_in(COMMANDS_PER_SPAN));
         }
+    }
+}
+
+impl CompletedCommand<'_> {
+    /// The first word of its error, unless clients expect that error: they probe for features when they connect, run a
+    /// script before they load it, and create a group that may exist.
+    fn failure(&self) -> Option<&str> {
+        let Outcome::Error(word) = self.outcome else { return None };
+        let command = self.summary.name().split([' ', '|']).next().unwrap_or_default();
+        let is_probe = ["CLIENT", "HELLO", "COMMAND", "CONFIG"].iter().any(|probe| probe.eq_ignore_ascii_case(command));
+        let is_expected =
+            matches!(word, "NOSCRIPT" | "BUSYGROUP" | "NOPROTO") || (is_probe && matches!(word, "ERR" | "NOPERM"));
+        (!is_expected).then_some(word)
     }
 }
 

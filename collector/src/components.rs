@@ -4,7 +4,7 @@ mod metrics;
 
 use crate::config::ForwardSettings;
 use crate::error::CollectorError;
-use alerts::{AlertReceivers, Notifier, RuleRegistry, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
+use alerts::{AlertReceivers, RuleRegistry, RulesResources, RulesRunner, RulesSettings, Runners};
 use api::NameIndexes;
 use api::{Api, ApiState, ViewStore};
 use api_core::state::SignalStore;
@@ -151,7 +151,7 @@ pub(crate) struct Workers {
     pub(crate) maintenance: Maintenance,
     pub(crate) merger: Merger,
     /// The threads that evaluate rules, and the task that sends alerts.
-    pub(crate) rules: (RulesRunner, Notifier, SavedRulesRunner),
+    pub(crate) rules: Runners,
     pub(crate) forwarders: Vec<Forwarder>,
     /// Only with a bucket.
     pub(crate) sharing: Option<crate::bucket::share::Sharing>,
@@ -193,8 +193,8 @@ pub fn sql_views(
     Ok(Some(statements.join("\n")))
 }
 
-/// Verifies the files of silences and saved rules. Gives the name of each, and its number of entries or its damage.
-pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, String>); 2] {
+/// Verifies the files of silences, saved rules and incidents. Gives the name of each, and its number of entries or its damage.
+pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, String>); 3] {
     RuleRegistry::check(disk, data_dir)
 }
 
@@ -289,8 +289,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         budget: budget.clone(),
     };
     let external_url = settings.rules.external.url.clone();
-    let rules = RulesRunner::new(settings.rules, places, book.clone());
-    let alert_receivers = rules.1.receivers();
+    let rules = RulesRunner::with_others(settings.rules, places, book.clone());
+    let alert_receivers = rules.notifier.receivers();
     let metric_stores = MetricStores {
         latest: metrics.fleet.clone(),
         history: metrics.history.clone(),

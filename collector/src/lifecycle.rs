@@ -117,6 +117,12 @@ impl Prepared {
         );
         let (addresses, own_endpoint) = (bound.addresses(), bound.own_endpoint());
         let Addresses { otlp_grpc, otlp_http, web } = addresses;
+        let scheme = if environment.tls.is_some() { "https" } else { "http" };
+        // An address such as 0.0.0.0 leads nowhere from another machine.
+        components
+            .book
+            .own_url
+            .get_or_init(|| if web.ip().is_unspecified() { String::new() } else { format!("{scheme}://{web}") });
         let [caches, queues] = bridges.settings(beside);
         let web = WebApp {
             api: components.api.clone(),

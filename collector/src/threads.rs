@@ -7,7 +7,7 @@
 use crate::bucket::share::Sharing;
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
-use alerts::{RulesRunner, SavedRulesRunner};
+use alerts::{RulesRunner, Runners, SavedRulesRunner};
 use maintenance::{Maintenance, Merger};
 use pipeline::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
 use replication::Publisher;
@@ -55,10 +55,13 @@ impl Threads {
         for forwarder in workers.forwarders {
             threads.forwarders.spawn("forwarder", forwarder.run(threads.forwarders_stop.clone()));
         }
-        let (rules, alerts, saved_rules) = workers.rules;
+        let Runners { files, saved, watcher, notifier } = workers.rules;
         let started = started.and_then(|()| {
-            threads.parts.spawn("alerts", alerts.run(threads.alerts_stop.clone()));
-            threads.start_rules(rules, saved_rules, workers.sharing)
+            threads.parts.spawn("alerts", notifier.run(threads.alerts_stop.clone()));
+            let (name, stop) = ("incidents", threads.maintenance_stop.clone());
+            let spawned = threads.parts.thread(name, ThreadKind::Worker, move || watcher.run(&stop));
+            spawned.map_err(|source| CollectorError::Thread { name, source })?;
+            threads.start_rules(files, saved, workers.sharing)
         });
         if started.is_err() {
             components.log.close();
@@ -75,8 +78,8 @@ impl Threads {
 
     /// For a read-only process: starts only those that follow shared entries and alerts. [`Threads::stop_parts`] ends them.
     pub(crate) fn start_read_only(workers: Workers) -> Result<Threads, CollectorError> {
-        let (threads, (rules, _, saved_rules)) = (Threads::none(mpsc::channel(FAILURES_MAX).1), workers.rules);
-        threads.start_rules(rules, saved_rules, workers.sharing).inspect_err(|_| threads.end_parts())?;
+        let (threads, Runners { files, saved, .. }) = (Threads::none(mpsc::channel(FAILURES_MAX).1), workers.rules);
+        threads.start_rules(files, saved, workers.sharing).inspect_err(|_| threads.end_parts())?;
         Ok(threads)
     }
 

@@ -4,15 +4,15 @@
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::decode;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::note;
 use crate::logs_command::view::{escaped, uncoloured};
 use crate::traces_command::{TimesArgs, duration, get, print};
-use api_types::findings::{Fault, FaultFigures, Findings, NewPattern, SharedAttribute};
+use api_types::findings::{Fault, FaultDetail, FaultFigures, Findings, NewPattern, SharedAttribute};
 use service::json::Time;
 use std::time::Duration;
 
-/// Show what is wrong: errors, slowdowns, new log messages and deployments
+/// Show what is wrong: errors, slowdowns, outages, new log messages and deployments
 #[derive(Debug, clap::Args)]
 pub(crate) struct FindingsArgs {
     #[command(flatten)]
@@ -20,6 +20,9 @@ pub(crate) struct FindingsArgs {
     /// Maximum number of findings of each kind
     #[arg(short = 'n', long)]
     limit: Option<usize>,
+    /// Close this open incident, because its change is intended
+    #[arg(long, value_name = "ID", conflicts_with_all = ["limit", "json"])]
+    close: Option<String>,
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
@@ -29,6 +32,12 @@ pub(crate) struct FindingsArgs {
 
 /// `outrigger findings`
 pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
+    if let Some(id) = &args.close {
+        ApiClient::of(&args.connection.resolve(), "/api/v1/findings/close")?
+            .post(&serde_json::json!({ "id": id }), "")
+            .await?;
+        return crate::print(&format!("closed incident {}\n", escaped(id)));
+    }
     let mut parameters = args.times.parameters();
     parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
     let json = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
@@ -59,11 +68,25 @@ fn shown(response: &Findings, options: &str) -> String {
         }
         lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
     };
-    for found in &response.faults {
-        paragraph(fault(found, end, options));
-    }
-    for found in &response.patterns {
-        paragraph(pattern(found, end, options));
+    // The findings of an older incident file have no incidents.
+    let ids = response.incidents.iter().map(|incident| (incident.id.as_str(), Some(incident))).chain([("", None)]);
+    for (id, incident) in ids {
+        let faults =
+            response.faults.iter().filter(|one| one.incident == id).map(|one| (&one.id, fault(one, end, options)));
+        let patterns = response.patterns.iter().filter(|one| one.incident == id);
+        let mut all: Vec<_> = faults.chain(patterns.map(|one| (&one.id, pattern(one, end, options)))).collect();
+        all.sort_by_key(|(id, _)| incident.is_some_and(|incident| incident.finding != **id));
+        for (place, (_, mut lines)) in all.into_iter().enumerate() {
+            if let Some(incident) = incident {
+                let open = format!(
+                    "  open until it recovers; to close it now: outrigger findings --close {}{options}",
+                    quoted(&escaped(id))
+                );
+                let related = format!("  part of the incident at {}", escaped(&incident.service));
+                lines.splice(1..1, if place > 0 { Some(related) } else { incident.is_open.then_some(open) });
+            }
+            paragraph(lines);
+        }
     }
     let releases = response.releases.iter().map(|release| {
         format!("{} {} was deployed at {}", escaped(&release.service), escaped(&release.version), second(release.time))
@@ -76,6 +99,49 @@ fn shown(response: &Findings, options: &str) -> String {
 }
 
 fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
+    let mut lines = match fault.kind.as_str() {
+        "failure" | "delay" => failure_or_delay(fault),
+        _ => vec![format!("{} {}", escaped(&uncoloured(&fault.title)), times(fault.since, fault.until))],
+    };
+    lines.extend(fault.detail.as_ref().and_then(detail));
+    if let Some(release) = &fault.release {
+        let earlier = passed(release.time, fault.since);
+        lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
+    }
+    if !fault.passed_on_by.is_empty() {
+        lines.push(format!("  also affects {}", names(&fault.passed_on_by)));
+    }
+    lines.extend(in_common(&fault.shared));
+    let start = fault.counted.as_ref().map_or(fault.since, |counted| counted.start);
+    if start.timestamp() != fault.since.timestamp() {
+        lines.push(format!("  counted from {}", second(start)));
+    }
+    lines.push(match fault.detail.as_ref().map(|detail| (detail.kind.as_str(), &detail.q)) {
+        Some(("metric", query)) => format!("  outrigger metrics{options} {}", quoted(&escaped(query))),
+        Some(("sent", query)) => command("traces", query, (start, fault.until), end, options),
+        _ => command("traces", &fault.q, (start, fault.until), end, options),
+    });
+    lines
+}
+
+fn detail(FaultDetail { kind, names: listed, value, before, .. }: &FaultDetail) -> Option<String> {
+    let percent = |share: &f64| format!("{:.0}%", share * 100.0);
+    let wait = |nanos: &f64| format!("{:.2} s", nanos / 1e9);
+    let text = match kind.as_str() {
+        "exception" => format!("new exception {}", names(listed)),
+        "span" => format!("the time is spent in {}", names(listed)),
+        "callees" => format!("it waits longer for {}, whose own spans are as fast as before", names(listed)),
+        "repeats" => format!("a sampled request makes {value} calls of {}, was {before}", names(listed)),
+        "missing_spans" | "missing_lines" => {
+            format!("{} of sampled requests have it, was {}", percent(value), percent(before))
+        }
+        "wait" => format!("sampled messages wait {}, was {}", wait(value), wait(before)),
+        _ => return None,
+    };
+    Some(format!("  {text}"))
+}
+
+fn failure_or_delay(fault: &Fault) -> Vec<String> {
     let is_failure = fault.kind == "failure";
     let service = escaped(&fault.service);
     let caller = fault.caller.as_ref().map(|caller| escaped(&caller.name));
@@ -104,7 +170,11 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
         if before.spans == 0 { "no earlier data".to_owned() } else { format!("previously {}", share(before)) };
     let mut lines = vec![
         format!("{subject} {state}{value} {}{bursts}", times(fault.since, fault.until)),
-        format!("  {}: {}; {earlier}", names(&fault.operations), share(during)),
+        format!(
+            "  {}: {}; {earlier}",
+            if fault.operations.is_empty() { "all".to_owned() } else { names(&fault.operations) },
+            share(during)
+        ),
     ];
     if let Some(only) = only {
         lines.push(format!("  the rest: {}", share(&only.others)));
@@ -116,17 +186,9 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     }
     if fault.slow_from_nano.is_some() {
         let earlier = before.p95_nano.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
-        lines.push(format!("  p95 {}{earlier}", duration(during.p95_nano)));
+        let median = before.p50_nano.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
+        lines.push(format!("  p95 {}{earlier}; p50 {}{median}", duration(during.p95_nano), duration(during.p50_nano)));
     }
-    if let Some(release) = &fault.release {
-        let earlier = passed(release.time, fault.since);
-        lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
-    }
-    if !fault.passed_on_by.is_empty() {
-        lines.push(format!("  also affects {}", names(&fault.passed_on_by)));
-    }
-    lines.extend(in_common(&fault.shared));
-    lines.push(command("traces", &fault.q, (fault.since, fault.until), end, options));
     lines
 }
 
@@ -141,7 +203,13 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
         ),
     ];
     lines.extend(in_common(&pattern.shared));
-    lines.push(command("logs", &pattern.q, (pattern.since, pattern.until), end, options));
+    lines.push(command(
+        "logs",
+        &pattern.q,
+        (pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start), pattern.until),
+        end,
+        options,
+    ));
     lines
 }
 

@@ -111,8 +111,10 @@ fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
         ("cart", "", 2, Some(3), 0.004),
         ("mail", "", 5, Some(0), 0.02),
         ("mail", "", 1, None, 1.5),
-        ("mail", "", 4, None, 0.8),
-        ("cron", "", 3, None, 0.3),
+        ("mail", "", 2, None, 0.8),
+        ("mail", "", 4, None, 0.1),
+        ("cron", "", 1, None, 0.3),
+        ("cron", "", 3, None, 0.6),
     ];
     let end = now().as_nanos();
     let resource_spans = (0u64..).zip(groups).map(|(group, (service, role, kind, parent, seconds))| {

@@ -289,7 +289,8 @@ fn a_chosen_value_is_masked_in_every_shape_and_other_numbers_stay() {
         line("level=info customer=inlogfmt"),
         line("hello Park Jisoo, inlogfmt, /s?n=Park+Jisoo, 59324488, 48213377, o_1000_1000 in 21000 ms"),
     ];
-    logs.extend(vec![line(&diagnosis); 60]);
+    let earlier = |number: i64| (shop.end.0 - SECOND - number * SECOND / 10).to_string();
+    logs.extend((0..60).map(|number| json!({ "timeUnixNano": earlier(number), "body": { "stringValue": diagnosis } })));
     let resource = json!({ "attributes": attributes(&[("service.name", "clinic")]) });
     let request = json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "logRecords": logs }] }] });
     assert_eq!(post(shop.process.otlp_http, "/v1/logs", "", &request), 200);

@@ -20,6 +20,7 @@ mod counted;
 mod dashboards;
 mod demo;
 mod error_body;
+mod findings;
 mod first_steps;
 mod forward;
 mod gate;

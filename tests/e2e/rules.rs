@@ -1,5 +1,6 @@
 //! Rules in a file of Prometheus, alerts at Debian's Alertmanager and at a webhook.
 
+mod incidents;
 mod searches;
 mod silences;
 mod webhooks;

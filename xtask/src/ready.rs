@@ -17,8 +17,24 @@ use crate::{release, stage, suites};
 const NODE_OLDEST: [u32; 2] = [20, 19];
 /// Folders of programs that an ordinary user's path leaves out.
 const ADMINISTRATOR_FOLDERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
-/// Names the folder of Prometheus' test scripts.
-const PROMQL_SCRIPTS: &str = "OUTRIGGER_PROMQL_SCRIPTS";
+
+/// A folder of test data that is no part of this project.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TestData {
+    what: &'static str,
+    /// The environment variable that names the folder.
+    variable: &'static str,
+    /// Its name in the folder of test data beside the checkout.
+    name: &'static str,
+}
+
+pub(crate) const PROMQL_SCRIPTS: TestData = TestData {
+    what: "the folder promql/promqltest/testdata of Prometheus",
+    variable: "OUTRIGGER_PROMQL_SCRIPTS",
+    name: "promqltest",
+};
+pub(crate) const LABELLED_INCIDENTS: TestData =
+    TestData { what: "the labelled incidents of Nezha", variable: "OUTRIGGER_LABELLED_INCIDENTS", name: "incidents" };
 
 /// Something that a suite needs.
 #[derive(Debug, Clone, Copy)]
@@ -27,8 +43,8 @@ pub(crate) enum Need {
     Machine(&'static str, &'static str),
     /// Node, at least [`NODE_OLDEST`], with npm.
     Node,
-    /// The test scripts of Prometheus, which are no part of this project.
-    PromqlScripts,
+    /// Data that cannot be installed.
+    Data(TestData),
     /// A Debian package that works only in its usual place, and a shell command that succeeds when it is installed.
     System(&'static str, &'static str),
     /// A Debian package to unpack into the target folder, and a shell command that succeeds when it is installed or
@@ -62,12 +78,10 @@ pub(crate) fn missing(needs: &[Need]) -> Option<String> {
         match *need {
             Need::Machine(what, proof) if !holds(proof) => missing.push(what.to_string()),
             Need::Node => missing.extend(missing_node()),
-            Need::PromqlScripts if !promql_scripts().is_dir() => {
-                missing.push(format!("the folder promql/promqltest/testdata of Prometheus in {PROMQL_SCRIPTS}"));
-            }
+            Need::Data(data) if !data.folder().is_dir() => missing.push(format!("{} in {}", data.what, data.variable)),
             Need::System(package, proof) if !may_install && !holds(proof) => packages.push(package),
             Need::Unpacked(package, proof) if !has_apt && !holds(proof) => packages.push(package),
-            Need::Machine(..) | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Machine(..) | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
             Need::Script(..) | Need::Tools(..) => {}
         }
     }
@@ -92,7 +106,7 @@ pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
         match *need {
             Need::System(package, proof) if !holds(proof) => system.push(package),
             Need::Unpacked(package, proof) if !holds(proof) => unpacked.push(package),
-            Need::Machine(..) | Need::Node | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Machine(..) | Need::Node | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
             Need::Script(..) | Need::Tools(..) => {}
         }
     }
@@ -116,7 +130,7 @@ pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
             Need::System(package, proof) | Need::Unpacked(package, proof) if !holds(proof) => {
                 return Err(Failure::Refused(format!("{package} is installed, but `{proof}` fails")));
             }
-            Need::Machine(..) | Need::Node | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Machine(..) | Need::Node | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
         }
     }
     Ok(())
@@ -139,7 +153,7 @@ pub(crate) fn real_input_folder() -> PathBuf {
     given.unwrap_or_else(|| crate::repository().join("target/real-input"))
 }
 
-/// Lets a command find the unpacked programs and their libraries, after those of the system, and the PromQL scripts.
+/// Lets a command find the unpacked programs and their libraries, after those of the system, and the test data.
 pub(crate) fn add_unpacked_programs(command: &mut Command) -> &mut Command {
     let root = unpacked_folder();
     let path = std::env::var_os("PATH").unwrap_or_default();
@@ -150,17 +164,19 @@ pub(crate) fn add_unpacked_programs(command: &mut Command) -> &mut Command {
     if libraries.iter().any(|folder| folder.is_dir()) {
         command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries).unwrap_or_default());
     }
-    command.env(PROMQL_SCRIPTS, promql_scripts())
+    command.envs([PROMQL_SCRIPTS, LABELLED_INCIDENTS].map(|data| (data.variable, data.folder())))
 }
 
 fn unpacked_folder() -> PathBuf {
     real_input_folder().join("debian")
 }
 
-/// By default, test data lies in a folder beside the checkout.
-fn promql_scripts() -> PathBuf {
-    let beside = || crate::repository().with_file_name("shared").join("data/promqltest");
-    std::env::var_os(PROMQL_SCRIPTS).map_or_else(beside, |given| crate::repository().join(Path::new(&given)))
+impl TestData {
+    /// By default, test data lies in a folder beside the checkout.
+    fn folder(self) -> PathBuf {
+        let beside = || crate::repository().with_file_name("shared").join("data").join(self.name);
+        std::env::var_os(self.variable).map_or_else(beside, |given| crate::repository().join(Path::new(&given)))
+    }
 }
 
 fn holds(proof: &str) -> bool {

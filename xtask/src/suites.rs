@@ -7,7 +7,7 @@
 mod needs;
 
 use crate::failure::Failure;
-use crate::ready::Need;
+use crate::ready::{LABELLED_INCIDENTS, Need, PROMQL_SCRIPTS};
 use crate::runner::{Profile, SUITE_PREFIX, Selection};
 use crate::{book, page, release, stage, tidy};
 use needs::*;
@@ -118,7 +118,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "promql",
         summary: "the 2,214 cases of Prometheus' own test scripts",
         folders: &["collector/query/promql/", "docs/reference/promql.md"],
-        needs: &[Need::PromqlScripts],
+        needs: &[Need::Data(PROMQL_SCRIPTS)],
         steps: &[Step::Tests(
             Selection { programs: &["-p", "promql", "--features", "suites"], binary: None, ..ALL_DEV },
             Tests::OfSuite,
@@ -228,6 +228,20 @@ pub(crate) const SUITES: &[Suite] = &[
             HAPROXY,
             SHIPPERS,
         ],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "incidents",
+        summary: "the accuracy of findings on 46 published faults, and their false alarms",
+        folders: &["collector/query/insights/src/findings", "tests/real-input/incidents/replay.py"],
+        needs: &[PYTHON, Need::Data(LABELLED_INCIDENTS)],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "outages",
+        summary: "findings and notifications for overlapping faults in Django, Celery, PostgreSQL and Express",
+        folders: &["collector/query/insights/src/findings", "tests/real-input/incidents/"],
+        needs: &[LINUX, Need::Node, PYTHON, POSTGRESQL, LIBRARY],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {

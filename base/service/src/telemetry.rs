@@ -66,7 +66,7 @@ use log_export::{LogOutlets, LogReport, send_logs};
 use metric_export::MetricSender;
 use metrics::{Counts, SendCounts};
 use outbox::{Inbox, Outbox, outbox};
-pub use process::{cpu_times, resident_bytes};
+pub use process::{cpu_times, resident_bytes, thread_cpu_time};
 use quiet::aloud;
 use repeats::Repeats;
 use span_export::{SpanOutlet, send_spans, send_spans_home};

@@ -15,7 +15,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::io;
 use std::time::Duration;
-use text_index::{PLACEHOLDER, Splitter};
+use text_index::{JoinedShapes, PLACEHOLDER, Splitter, join_shapes};
 
 const SEED: u64 = 4;
 const REQUEST_RECORDS: u64 = 1_000;
@@ -56,15 +56,23 @@ impl FleetLogs {
         let mut known: Vec<(Reverse<u64>, &String)> =
             trends.iter().map(|(shape, trend)| (Reverse(trend.iter().sum()), shape)).collect();
         known.sort_unstable();
-        let matched: u64 = known.iter().map(|(count, _)| count.0).sum();
+        let shapes: Vec<&str> = known.iter().map(|(_, shape)| shape.as_str()).collect();
+        let summed = |joined: JoinedShapes| {
+            let sum = |minute: usize| joined.shapes.iter().map(|index| trends[shapes[*index]][minute]).sum();
+            let trend: [u64; MINUTES] = std::array::from_fn(sum);
+            (Reverse(trend.iter().sum::<u64>()), joined.pattern, trend)
+        };
+        let mut known: Vec<_> = join_shapes(&shapes).into_iter().map(summed).collect();
+        known.sort_unstable();
+        let matched: u64 = known.iter().map(|(count, ..)| count.0).sum();
         same("the records of all patterns", &response["matched"].as_u64(), &Some(matched))?;
         let found = list(&response["patterns"]);
         same("the number of patterns", &found.len(), &known.len().min(100))?;
-        found.iter().zip(known).try_for_each(|(found, (Reverse(count), shape))| {
+        found.iter().zip(known).try_for_each(|(found, (Reverse(count), shape, wanted))| {
             let mut trend: Vec<u64> = list(&found["trend"]).iter().filter_map(Value::as_u64).collect();
             trend.resize(MINUTES, 0);
             let found = (found["count"].as_u64(), found["pattern"].as_str(), &trend[..]);
-            same("patterns", &found, &(Some(count), Some(&shape.replace(PLACEHOLDER, "<_>")), &trends[shape][..]))
+            same("patterns", &found, &(Some(count), Some(&shape.replace(PLACEHOLDER, "<_>")), &wanted[..]))
         })
     }
 

@@ -1,5 +1,5 @@
 //! Spans of commands: a sample, plus those that failed or were slow. They show the cache and its latency among what
-//! services call.
+//! services call. A span of the sample states in its trace state how many commands it stands for.
 //!
 //! The Redis protocol carries no trace context, so its spans start new traces. Over HTTP a span joins the caller's
 //! trace.
@@ -50,8 +50,10 @@ impl Spans {
             span = span.with("db.namespace", namespace.to_owned());
         }
         if let Outcome::Error(word) = completed.outcome {
-            span =
-                span.with("db.response.status_code", word.to_owned()).with("error.type", word.to_owned()).failed(word);
+            span = span.with("db.response.status_code", word.to_owned());
+        }
+        if let Some(word) = completed.failure() {
+            span = span.with("error.type", word.to_owned()).failed(word);
         }
         let ended = self.clock.now();
         span.report(completed.tenant, ended.saturating_sub(completed.took), ended);

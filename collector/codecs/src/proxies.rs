@@ -1,8 +1,7 @@
 //! Recognises the spans and access logs of proxies, and assigns them to their service.
 //!
 //! A proxy's records move to a copy of their stream that also has `outrigger.proxy` and, where they are needed,
-//! `outrigger.service` and `k8s.namespace.name`. The span of a refused request gets `outrigger.proxy.refusal`, and one
-//! with a 5xx answer and no status counts as failed.
+//! `outrigger.service` and `k8s.namespace.name`. The span of a refused request gets `outrigger.proxy.refusal`.
 //!
 //! Always true:
 //! - no attribute that was sent is changed or removed;
@@ -18,10 +17,11 @@ mod linkerd;
 mod tags;
 
 use crate::limits::{ATTRIBUTE_CHARGE_BYTES, NODE_CHARGE_BYTES, PROXY_NAME_BYTES_MAX};
+use crate::new_attributes::{self, NewAttribute, NewKey};
 use crate::pod_name::workload_of_pod;
 use model::{
-    AddedAttributes, AttributeRows, DecodedRecords, PROXIED_SERVICE_KEY, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY,
-    ProxyRefusal, ProxyRole, Signal, SpanStatus, Stream, TextColumn, Value, ValueKind,
+    DecodedRecords, PROXIED_SERVICE_KEY, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, Signal, Stream,
+    Value,
 };
 use tags::{Spans, Tags};
 
@@ -82,7 +82,6 @@ struct Verdict {
     /// `None` when no proxy sent it.
     role: Option<ProxyRole>,
     refusal: Option<ProxyRefusal>,
-    has_failed: bool,
 }
 
 /// Assigns the records of proxies to their services.
@@ -102,14 +101,10 @@ pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
         Signal::Spans => judge_spans(batch),
     };
     move_records(batch, &owners, &verdicts);
-    for (status, verdict) in batch.spans.status.iter_mut().zip(&verdicts) {
-        if verdict.has_failed && *status == SpanStatus::Unset.number() {
-            *status = SpanStatus::Error.number();
-        }
-    }
-    if verdicts.iter().any(|verdict| verdict.refusal.is_some()) {
-        add_refusals(batch, &verdicts);
-    }
+    let refused = verdicts.iter().enumerate().filter_map(|(row, verdict)| Some((row, verdict.refusal?.name())));
+    let refusals: Vec<_> =
+        refused.map(|(row, text)| NewAttribute { row, key: NewKey::Own(PROXY_REFUSAL_KEY), text }).collect();
+    new_attributes::insert(batch, &refusals);
 }
 
 /// The owner of each stream that has one, and the verdict of each record.
@@ -178,7 +173,7 @@ fn judge_spans(batch: &DecodedRecords) -> Judged {
             Sender::Linkerd(sender) => sender.judge(&spans, &tags)?,
         };
         let refusal = refusal.filter(|_| tags.refusal.is_empty());
-        Some(Verdict { role: Some(role), refusal, has_failed: tags.status.is_some_and(|status| status >= 500) })
+        Some(Verdict { role: Some(role), refusal })
     };
     let verdicts = (0..batch.len()).map(|row| verdict(row).unwrap_or_default()).collect();
     (owners, verdicts)
@@ -244,46 +239,6 @@ fn describe(stream: &mut Stream, owner: &Owner, role: Option<ProxyRole>) {
         if is_needed && (1..=PROXY_NAME_BYTES_MAX).contains(&text.len()) {
             stream.resource.push((key.into(), Value::Str(text.into())));
         }
-    }
-}
-
-/// Adds an attribute to each refused span, behind those that were sent and before the fields that are kept as such.
-fn add_refusals(batch: &mut DecodedRecords, verdicts: &[Verdict]) {
-    let refusals = || verdicts.iter().filter_map(|verdict| verdict.refusal);
-    let mut sent = std::mem::take(&mut batch.attributes);
-    let mut keys = std::mem::take(&mut sent.keys);
-    let refusal_key = keys.iter().position(|key| **key == *PROXY_REFUSAL_KEY).unwrap_or_else(|| {
-        keys.push(PROXY_REFUSAL_KEY.into());
-        keys.len() - 1
-    });
-    let narrow = |number: usize| u32::try_from(number).expect("a request is too short to hold 2^32 attributes");
-    let entries = sent.key.len() + refusals().count();
-    let text_bytes = sent.text.as_parts().0.len() + refusals().map(|refusal| refusal.name().len()).sum::<usize>();
-    let rows = &mut batch.attributes;
-    *rows = AttributeRows {
-        keys,
-        ends: Vec::with_capacity(verdicts.len()),
-        key: Vec::with_capacity(entries),
-        kind: Vec::with_capacity(entries),
-        bits: Vec::with_capacity(entries),
-        text: TextColumn::with_capacity(entries, text_bytes),
-    };
-    let mut values = sent.key.iter().zip(&sent.kind).zip(&sent.bits).zip(sent.text.iter());
-    for (row, (verdict, added)) in verdicts.iter().zip(&batch.spans.added).enumerate() {
-        let mut push = |key: u32, kind: ValueKind, bits: u64, text: &str| {
-            rows.key.push(key);
-            rows.kind.push(kind);
-            rows.bits.push(bits);
-            rows.text.push(text);
-        };
-        let fields = AddedAttributes(*added).count();
-        for (count, refusal) in [(sent.entries(row).len().saturating_sub(fields), verdict.refusal), (fields, None)] {
-            values.by_ref().take(count).for_each(|(((key, kind), bits), text)| push(*key, *kind, *bits, text));
-            if let Some(refusal) = refusal {
-                push(narrow(refusal_key), ValueKind::Str, 0, refusal.name());
-            }
-        }
-        rows.ends.push(narrow(rows.key.len()));
     }
 }
 

@@ -52,7 +52,7 @@ pub use histogram::{
 };
 pub use ids::{CollectorId, IdError, SpanId, TraceId};
 pub use interruptible_regex::{InterruptibleRegex, Spend};
-pub use message::{LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, message_in_body};
+pub use message::{EXCEPTION_KEYS, LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, message_in_body, message_without_body};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
 pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, ProxyRefusal, ProxyRole};
@@ -65,7 +65,10 @@ pub use series::{
 pub use service::{PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE, is_placeholder_service};
 pub use severity::{Level, Severity};
 pub use signal::Signal;
-pub use span::{AddedAttribute, AddedAttributes, SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus, sampling_weight};
+pub use span::{
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus,
+    sampling_weight,
+};
 pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;
 pub use text_column::TextColumn;

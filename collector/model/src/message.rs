@@ -1,7 +1,8 @@
 //! The message of a log record: the sentence that its logger was called with.
 //!
 //! A plain body is its own message. A body that is JSON, logfmt or a map has the message under one of [`MESSAGE_KEYS`],
-//! possibly within the wrapper of a container runtime or agent. A record without a body may have it in an attribute.
+//! possibly within the wrapper of a container runtime or agent. A record without a body may have it in an attribute,
+//! or be an exception or another event.
 //!
 //! The message is derived when it is read, so it takes no space in memory or on disk. A plain body is recognised by its
 //! first word.
@@ -28,6 +29,24 @@ pub const MESSAGE_KEYS: [&str; 11] = [
     "MessageTemplate",
     "event",
 ];
+
+/// The attributes with the type and the text of an exception.
+pub const EXCEPTION_KEYS: [&str; 2] = ["exception.type", "exception.message"];
+
+/// The message of a record without a body: one of [`MESSAGE_KEYS`], else its exception, else the name of its event.
+///
+/// `attribute` returns the text of an attribute, unless that is empty.
+pub fn message_without_body<'a>(
+    attribute: &dyn Fn(&str) -> Option<Cow<'a, str>>,
+    event_name: &'a str,
+) -> Option<Cow<'a, str>> {
+    let of_exception = || match EXCEPTION_KEYS.map(attribute) {
+        [Some(kind), Some(text)] => Some(Cow::Owned(format!("{kind}: {text}"))),
+        [kind, text] => kind.or(text),
+    };
+    let of_event = || (!event_name.is_empty()).then_some(Cow::Borrowed(event_name));
+    MESSAGE_KEYS.into_iter().find_map(attribute).or_else(of_exception).or_else(of_event)
+}
 
 /// Most wrappers around a line that are opened: Docker's within an agent's.
 pub const WRAPPERS_MAX: usize = 2;

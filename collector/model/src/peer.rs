@@ -25,7 +25,7 @@ pub enum PeerKind {
 }
 
 /// The attributes that are read. Their index in this list is their number.
-pub const PEER_KEYS: [&str; 13] = [
+pub const PEER_KEYS: [&str; 18] = [
     "db.system.name",
     "db.system",
     "db.namespace",
@@ -39,14 +39,22 @@ pub const PEER_KEYS: [&str; 13] = [
     "net.sock.peer.addr",
     "url.full",
     "http.url",
+    "bullmq.queue.name",
+    "rpc.service",
+    "server.port",
+    "net.peer.port",
+    "messaging.rabbitmq.destination.routing_key",
 ];
 const DATABASE: [usize; 2] = [0, 1];
 const DATABASE_NAME: [usize; 2] = [2, 3];
 const MESSAGING: [usize; 1] = [4];
-const DESTINATION: [usize; 2] = [5, 6];
+const DESTINATION: [usize; 3] = [5, 6, 13];
 const SERVER: [usize; 4] = [7, 8, 9, 10];
 const URL: [usize; 2] = [11, 12];
-const PARTICULAR: [usize; 3] = [10, 11, 12];
+const RPC_SERVICE: usize = 14;
+const PORT: [usize; 2] = [15, 16];
+const ROUTING_KEY: usize = 17;
+const PARTICULAR: [usize; 4] = [10, 11, 12, RPC_SERVICE];
 
 /// Databases that are used as caches.
 const CACHES: [&str; 4] = ["redis", "valkey", "memcached", "keydb"];
@@ -54,23 +62,43 @@ const CACHES: [&str; 4] = ["redis", "valkey", "memcached", "keydb"];
 impl Peer {
     /// The peer that the values of [`PEER_KEYS`] name. Takes the values that it uses out of `found`.
     pub fn named_by(found: &mut [Option<Box<str>>; PEER_KEYS.len()]) -> Option<Peer> {
+        let routing_key = found[ROUTING_KEY].clone().unwrap_or_default();
         let mut first = |numbers: &[usize]| numbers.iter().find_map(|number| found[*number].take());
         if let Some(system) = first(&DATABASE) {
             let kind = if CACHES.contains(&&*system) { PeerKind::Cache } else { PeerKind::Database };
-            return Some(Peer { kind, name: joined(&system, first(&DATABASE_NAME)) });
+            // A namespace may go on with a schema or a user: `shop|public`.
+            let name = first(&DATABASE_NAME);
+            let name = name.as_deref().and_then(|name| name.split('|').next());
+            return Some(Peer { kind, name: joined(Some(&system), name) });
         }
-        if let Some(system) = first(&MESSAGING) {
-            return Some(Peer { kind: PeerKind::Queue, name: joined(&system, first(&DESTINATION)) });
+        let (system, destination) = (first(&MESSAGING), first(&DESTINATION));
+        if system.is_some() || destination.is_some() {
+            let name = destination.as_deref().map(|name| without_routing_key(name, &routing_key).trim_end_matches(':'));
+            return Some(Peer { kind: PeerKind::Queue, name: joined(system.as_deref(), name) });
         }
-        let server = first(&SERVER).or_else(|| first(&URL).and_then(|url| host_of(&url)))?;
-        Some(Peer { kind: PeerKind::External, name: server })
+        let name = match first(&SERVER) {
+            Some(host) if needs_port(&host) => {
+                first(&PORT).map_or(host.clone(), |port| format!("{host}:{port}").into())
+            }
+            Some(host) => host,
+            None => first(&URL).and_then(|url| host_of(&url)).or_else(|| first(&[RPC_SERVICE]))?,
+        };
+        Some(Peer { kind: PeerKind::External, name })
     }
 
     /// Removes from the values of [`PEER_KEYS`] what differs from call to call and does not change the peer: the socket
-    /// address and the URL where another key names it, and the path of a URL. Empty means missing.
+    /// address and the URL where another key names it, the path of a URL, and a routing key. Empty means missing.
+    ///
+    /// A destination that loses its routing key ends with a colon.
     pub fn drop_particulars(values: &mut [&str; PEER_KEYS.len()]) {
-        let mut is_named =
-            DATABASE.iter().chain(&MESSAGING).chain(&SERVER[..3]).any(|number| !values[*number].is_empty());
+        let is_server = DATABASE.iter().chain(&MESSAGING).chain(&DESTINATION).all(|number| values[*number].is_empty());
+        let host = SERVER.iter().map(|number| values[*number]).find(|host| !host.is_empty());
+        if !(is_server && host.is_some_and(needs_port)) {
+            PORT.iter().for_each(|number| values[*number] = "");
+        }
+        values[DESTINATION[0]] = without_routing_key(values[DESTINATION[0]], values[ROUTING_KEY]);
+        values[ROUTING_KEY] = "";
+        let mut is_named = !is_server || SERVER[..3].iter().any(|number| !values[*number].is_empty());
         for number in PARTICULAR {
             let value = if is_named { "" } else { values[number] };
             let authority = value.find("://").map_or(value.len(), |scheme| scheme + "://".len());
@@ -79,14 +107,48 @@ impl Peer {
         }
     }
 
-    /// True for a key whose value [`Peer::drop_particulars`] may change.
+    /// True for a key whose value [`Peer::drop_particulars`] may remove.
     pub fn is_particular(key: &str) -> bool {
-        PARTICULAR.iter().any(|number| PEER_KEYS[*number] == key)
+        PARTICULAR.iter().chain(&PORT).chain(&[ROUTING_KEY]).any(|number| PEER_KEYS[*number] == key)
+    }
+
+    /// True for the number of a key whose value may be sent as an integer.
+    pub fn is_numeric(number: usize) -> bool {
+        PORT.contains(&number)
+    }
+
+    /// True when some values of [`PEER_KEYS`] already show that the port is no part of the peer's name.
+    pub fn ignores_port(values: &[impl AsRef<str>]) -> bool {
+        let first = |numbers: &[usize]| numbers.iter().map(|at| values[*at].as_ref()).find(|text| !text.is_empty());
+        first(&DATABASE).or(first(&MESSAGING)).or(first(&DESTINATION)).is_some()
+            || first(&SERVER).is_some_and(|host| !needs_port(host))
+    }
+
+    /// The kind of callee that a key of [`PEER_KEYS`] names by itself. A cache counts as a database here.
+    pub fn kind_of_key(key: &str) -> Option<PeerKind> {
+        let is_among = |numbers: &[usize]| numbers.iter().any(|number| PEER_KEYS[*number] == key);
+        match () {
+            () if is_among(&DATABASE) => Some(PeerKind::Database),
+            () if is_among(&MESSAGING) || is_among(&DESTINATION) => Some(PeerKind::Queue),
+            () => (is_among(&SERVER) || is_among(&PARTICULAR)).then_some(PeerKind::External),
+        }
     }
 }
 
-fn joined(system: &str, name: Option<Box<str>>) -> Box<str> {
-    name.map_or_else(|| system.into(), |name| [system, "/", &name].concat().into())
+/// Services on one machine differ only in their ports.
+fn needs_port(host: &str) -> bool {
+    matches!(host, "localhost" | "::1" | "0.0.0.0" | "host.docker.internal") || host.starts_with("127.")
+}
+
+/// RabbitMQ's destination may be `exchange:routing key:queue`, and routing keys are countless.
+fn without_routing_key<'a>(destination: &'a str, routing_key: &str) -> &'a str {
+    let is_key = |rest: &str| rest.strip_prefix(routing_key).is_some_and(|end| end.is_empty() || end.starts_with(':'));
+    let mut colons = destination.match_indices(':').map(|(at, _)| at + 1).filter(|_| !routing_key.is_empty());
+    colons.find(|at| *at > 1 && is_key(&destination[*at..])).map_or(destination, |at| &destination[..at])
+}
+
+fn joined(system: Option<&str>, name: Option<&str>) -> Box<str> {
+    system.into_iter().chain(name).collect::<Vec<_>>().join("/").into()
 }
 
 fn host_of(url: &str) -> Option<Box<str>> {

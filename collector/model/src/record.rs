@@ -1,7 +1,7 @@
 //! A log record or a span as it is given out.
 
 use crate::ids::{CollectorId, SpanId, TraceId};
-use crate::message::{MESSAGE_KEYS, message_in_body};
+use crate::message::{message_in_body, message_without_body};
 use crate::severity::Severity;
 use crate::span::{AddedAttribute, Span};
 use crate::stream::{Attributes, Stream};
@@ -105,12 +105,13 @@ impl Record {
             return None;
         }
         match self.body_text() {
-            Cow::Borrowed("") => MESSAGE_KEYS.iter().find_map(|wanted| {
-                match self.attributes.iter().find(|(key, _)| **key == **wanted)? {
+            Cow::Borrowed("") => {
+                let attribute = |wanted: &str| match self.attributes.iter().find(|(key, _)| **key == *wanted)? {
                     (_, Value::Str(text)) if !text.is_empty() => Some(Cow::Borrowed(&**text)),
                     _ => None,
-                }
-            }),
+                };
+                message_without_body(&attribute, &self.event_name)
+            }
             Cow::Borrowed(text) => message_in_body(self.body.kind(), text),
             Cow::Owned(text) => message_in_body(self.body.kind(), &text).map(|found| Cow::Owned(found.into_owned())),
         }

@@ -16,7 +16,7 @@ pub struct Span {
     pub parent_span_id: Option<SpanId>,
     /// Its role in a call.
     pub kind: SpanKind,
-    /// How it ended.
+    /// How it ended. A span that was sent without a status may count as failed; see [`Span::sent_status`].
     pub status: SpanStatus,
     /// Which of the record's attributes, at their end, hold fields of the span.
     pub added: AddedAttributes,
@@ -26,6 +26,11 @@ impl Span {
     /// How long it took.
     pub fn duration(&self) -> Amount {
         Amount::of_nanos(self.duration_nanos)
+    }
+
+    /// The status that its sender gave it.
+    pub fn sent_status(&self) -> SpanStatus {
+        if self.added.has(AddedAttribute::Failure) { SpanStatus::Unset } else { self.status }
     }
 }
 
@@ -47,7 +52,7 @@ pub fn sampling_weight(trace_state: &str) -> f64 {
 pub const SAMPLING_WEIGHT_MAX: f64 = 16_777_216.0;
 
 /// The role of a span in a call.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub enum SpanKind {
     /// Not set.
     #[default]
@@ -100,6 +105,11 @@ impl SpanKind {
     /// True when the span handles a request or a message.
     pub fn is_request(self) -> bool {
         matches!(self, SpanKind::Server | SpanKind::Consumer)
+    }
+
+    /// True when a span of this kind is a request of its service. Without a parent, work counts as one, but a call does not.
+    pub fn is_request_as(self, is_root: bool) -> bool {
+        self.is_request() || (is_root && !self.is_call())
     }
 
     /// True when the span sends a request or a message.
@@ -160,17 +170,28 @@ pub enum AddedAttribute {
     DroppedEvents,
     /// How many links its sender left out.
     DroppedLinks,
+    /// Why it counts as failed although it was sent without a status: `status_code`, `error_attribute` or `exception`.
+    Failure,
+    /// Why a client or producer span is not counted as a call: [`DUPLICATE_CALL`] or [`CONNECT_CALL`].
+    Uncounted,
 }
+
+/// The value of [`AddedAttribute::Uncounted`] for a span whose call another span reports too.
+pub const DUPLICATE_CALL: &str = "duplicate";
+/// The value of [`AddedAttribute::Uncounted`] for a span that only obtained a connection.
+pub const CONNECT_CALL: &str = "connect";
 
 impl AddedAttribute {
     /// All of them, in their order.
-    pub const ALL: [AddedAttribute; 6] = [
+    pub const ALL: [AddedAttribute; 8] = [
         AddedAttribute::StatusMessage,
         AddedAttribute::TraceState,
         AddedAttribute::Events,
         AddedAttribute::Links,
         AddedAttribute::DroppedEvents,
         AddedAttribute::DroppedLinks,
+        AddedAttribute::Failure,
+        AddedAttribute::Uncounted,
     ];
 
     /// The key, which is the name in responses and queries too.
@@ -182,6 +203,8 @@ impl AddedAttribute {
             AddedAttribute::Links => "links",
             AddedAttribute::DroppedEvents => "dropped_events_count",
             AddedAttribute::DroppedLinks => "dropped_links_count",
+            AddedAttribute::Failure => "outrigger.failure",
+            AddedAttribute::Uncounted => "outrigger.uncounted",
         }
     }
 
@@ -206,6 +229,12 @@ impl AddedAttributes {
     pub fn without(self, key: &str) -> AddedAttributes {
         let gone = AddedAttribute::ALL.into_iter().find(|attribute| attribute.key() == key);
         AddedAttributes(self.0 & !gone.map_or(0, AddedAttribute::bit))
+    }
+
+    /// Whether the set has an attribute.
+    #[inline]
+    pub fn has(self, attribute: AddedAttribute) -> bool {
+        self.0 & attribute.bit() != 0
     }
 
     /// How many there are.

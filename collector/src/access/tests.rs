@@ -43,7 +43,9 @@ fn every_operation_needs_the_scope_of_its_data() {
             "/api/v1/collectors/adopt" => Access::Needs(Scope::Admin),
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
             _ if is_under(&["/api/v1/forward", "/api/v1/alerts/"]) => Access::Needs(Scope::Admin),
-            _ if is_under(&["/api/v1/silences/", "/api/v1/rules/saved/"]) => Access::Needs(Scope::Alerts),
+            _ if is_under(&["/api/v1/silences/", "/api/v1/rules/saved/", "/api/v1/findings/close"]) => {
+                Access::Needs(Scope::Alerts)
+            }
             _ => Access::Needs(Scope::Query),
         };
         let methods = operations.as_object().unwrap().keys().map(|method| method.to_uppercase().parse().unwrap());

@@ -87,7 +87,7 @@ pub(crate) fn connect(
         clock: clock.clone(),
         rank: token.map(|_| u8::from(components.alert_receivers.counts().next().is_some())),
     });
-    let (of_files, _, of_saved) = &mut workers.rules;
+    let (of_files, of_saved) = (&mut workers.rules.files, &mut workers.rules.saved);
     let duties = [
         ("alerts", RuleSource::Files, &mut of_files.leadership),
         ("saved-rule-alerts", RuleSource::Saved, &mut of_saved.leadership),

@@ -36,6 +36,8 @@ pub struct RulesConfig {
     pub webhook_route: RouteConfig,
     /// Chats that receive alerts, and webhooks with a templated body.
     pub chats: Vec<ChatConfig>,
+    /// Whether to send each incident that Outrigger detects to these receivers, as the alert `Incident`.
+    pub notify_incidents: bool,
     /// Labels added to every outgoing alert that does not already have them; `$externalLabels` in templates.
     pub external_labels: BTreeMap<String, String>,
     /// The public URL of this collector, used for links in alerts and for agents; `$externalURL` in templates.
@@ -93,6 +95,7 @@ impl Default for RulesConfig {
             webhooks: Vec::new(),
             webhook_route: RouteConfig::default(),
             chats: Vec::new(),
+            notify_incidents: true,
             external_labels: BTreeMap::new(),
             external_url: String::new(),
         }
@@ -128,6 +131,7 @@ impl RulesConfig {
         RulesSettings {
             external: External { labels: LabelSet::new(labels.collect()), url },
             files: self.files.clone(),
+            notifies_incidents: self.notify_incidents,
             interval: self.interval.0,
             tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
             receivers: ReceiverSettings {

@@ -148,3 +148,39 @@ async fn a_metric_that_is_requested_by_its_scraped_name_points_to_the_name_it_ha
     }
     assert_eq!(advice(&collector).await, ["failed_counts_all  0"]);
 }
+
+/// Moves the times of recorded exports by the same amount.
+fn shift(json: &mut Value, by: i64) {
+    match json {
+        Value::Array(items) => items.iter_mut().for_each(|item| shift(item, by)),
+        Value::Object(fields) => fields.iter_mut().for_each(|(key, value)| match key.ends_with("UnixNano") {
+            true => *value = (value.as_str().unwrap().parse::<i64>().unwrap() + by).to_string().into(),
+            false => shift(value, by),
+        }),
+        _ => {}
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recorded_senders_of_misleading_data_are_named() {
+    /// A second after the newest time in the recordings.
+    const RECORDED_MS: i64 = 1_798_612_380_000;
+    for (name, signal, wanted) in [
+        ("forked-workers", "metrics", "forked_workers web 2"),
+        ("composite-sampler", "traces", "composite_sampler web 1"),
+        ("exponential-zeros", "metrics", "coarse_histogram worker 0"),
+        ("pg-pools", "metrics", "negative_connections web 0"),
+    ] {
+        let (collector, by) = (Harness::start(), (now_ms() - RECORDED_MS) * 1_000_000);
+        let path = format!("{}/../tests/real-input/recorded/{name}.{signal}.jsonl", env!("CARGO_MANIFEST_DIR"));
+        for (number, line) in std::fs::read_to_string(path).unwrap().lines().enumerate() {
+            if number == 1 && name != "pg-pools" {
+                assert_eq!(advice(&collector).await, [""; 0], "the first export of {name} is sound");
+            }
+            let mut export: Value = serde_json::from_str(line).unwrap();
+            shift(&mut export, by);
+            send(&collector, &format!("/v1/{signal}"), &export).await;
+        }
+        assert_eq!(advice(&collector).await, [wanted]);
+    }
+}

@@ -33,7 +33,7 @@ fn call(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> (u16
     (response.status, response.json().unwrap_or_default())
 }
 
-fn read(at: SocketAddr, path: &str) -> Value {
+pub(super) fn read(at: SocketAddr, path: &str) -> Value {
     call(at, None, path, &Value::Null).1
 }
 
@@ -68,7 +68,7 @@ fn silence_states(manager: SocketAddr) -> Value {
     each(&read(manager, "/api/v2/silences"), |it| text(&it["status"]["state"]).to_owned())
 }
 
-fn command(process: &OutriggerProcess, args: &[&str]) -> String {
+pub(super) fn command(process: &OutriggerProcess, args: &[&str]) -> String {
     let output =
         Command::new(binary_path()).args(args).args(["--url", &format!("http://{}", process.web)]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

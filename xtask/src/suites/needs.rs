@@ -37,6 +37,8 @@ pub(super) const KOREAN_FONTS: Need = System("fonts-noto-cjk", "test -d /usr/sha
 pub(super) const REDIS: Need = Unpacked("redis-server", "redis-server --version && redis-cli --version");
 pub(super) const PROMETHEUS: Need = Unpacked("prometheus", "command -v prometheus && command -v promtool");
 pub(super) const NODE_EXPORTER: Need = Unpacked("prometheus-node-exporter", "command -v prometheus-node-exporter");
+pub(super) const POSTGRESQL: Need =
+    Unpacked("postgresql", "test -d /usr/lib/postgresql || test -d \"$UNPACKED/usr/lib/postgresql\"");
 pub(super) const NGINX: Need = Unpacked("nginx", "nginx -v");
 pub(super) const HAPROXY: Need = Unpacked("haproxy", "haproxy -v");
 pub(super) const ALERTMANAGER: Need = Unpacked("prometheus-alertmanager", "command -v prometheus-alertmanager");
@@ -71,5 +73,6 @@ pub(super) const NATIVE_CLIENTS: Need = Script(
 );
 pub(super) const SHIPPERS: Need =
     Script("tests/real-input/shippers/prepare.sh", "rsyslog, syslog-ng, and clients of Loki, Elasticsearch and Zipkin");
+pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");

@@ -27,6 +27,11 @@ pub fn cpu_times() -> Option<[Duration; 2]> {
     Some(times.map(|time| Duration::from_micros(time.num_microseconds().unsigned_abs())))
 }
 
+/// Processor time of the calling thread.
+pub fn thread_cpu_time() -> Option<Duration> {
+    nix::time::clock_gettime(nix::time::ClockId::CLOCK_THREAD_CPUTIME_ID).ok().map(Duration::from)
+}
+
 /// Open file descriptors.
 pub(crate) fn open_fds() -> Option<u64> {
     // Counting thousands takes a while, so it does not hold the lock of `SYSTEM`.

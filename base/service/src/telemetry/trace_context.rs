@@ -32,6 +32,15 @@ impl TraceContext {
         TraceContext(SpanContext::new(TraceId::from(id), SpanId::INVALID, flags, false, TraceState::NONE))
     }
 
+    /// Like [`TraceContext::begin`], for a trace that stands for `count` like it. Its state has OpenTelemetry's sampling threshold.
+    pub fn begin_one_in(count: u64) -> TraceContext {
+        const ALL: u64 = 1 << 56;
+        let threshold = format!("th:{:014x}", ALL - ALL / count.max(1));
+        let state = TraceState::from_key_value([("ot", threshold)]).unwrap_or_default();
+        let TraceContext(begun) = TraceContext::begin();
+        TraceContext(SpanContext::new(begun.trace_id(), SpanId::INVALID, begun.trace_flags(), false, state))
+    }
+
     /// The caller's trace context, from the headers of its request.
     pub(crate) fn of_headers(headers: &HeaderMap) -> Option<TraceContext> {
         let mut found = headers.get_all("traceparent").iter();

@@ -2,11 +2,13 @@
 //!
 //! An alert takes this way:
 //! 1. `runner` evaluates the [`rule_files`] and the `saved_rules` on schedule. The crate `rules` does the computing.
+//!    It also watches findings, and raises an alert for each of the `incidents`.
 //! 2. `registry` holds the latest state of all rules, for the API.
 //! 3. `notifier` applies the `silences`, and sends the alert to Alertmanagers, webhooks and chats.
 //!
 //! Start at [`RulesRunner`]. A new kind of receiver belongs in `notifier`.
 
+mod incidents;
 mod limits;
 mod notifier;
 mod registry;
@@ -17,10 +19,14 @@ mod search;
 mod silences;
 mod tenant_label;
 
+pub use incidents::Incidents;
 pub use notifier::deliveries::{Delivery, ReceiverHealth};
 pub use notifier::{AlertReceiver, AlertReceivers, Chat, ChatBody, ChatFormat, Notifier, ReceiverSettings, Route};
 pub use registry::{EvaluatedBy, RuleRegistry, RuleSource};
-pub use runner::{Leadership, LeadershipResources, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
+pub use runner::{
+    IncidentWatcher, Leadership, LeadershipResources, RulesResources, RulesRunner, RulesSettings, Runners,
+    SavedRulesRunner,
+};
 pub use saved_rules::{NewRule, SAVED_RULES_FILE, SavedRule, name_taken, signal_named};
 pub use search::StoredRecords;
 pub use silences::{InEffect, Matcher, Matchers, NewSilence, Silence, millis};

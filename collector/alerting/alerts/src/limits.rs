@@ -37,3 +37,5 @@ pub(crate) const SAVED_RULE_NAME_CHARS_MAX: usize = 100;
 pub(crate) const SAVED_RULE_QUERY_BYTES_MAX: usize = 2_048;
 pub(crate) const SAVED_RULE_REGEX_BYTES_MAX: usize = 8 << 20;
 pub(crate) const SAVED_RULE_WINDOW_MINUTES_MAX: u16 = 60;
+/// The memory of all tenants' incidents. Beyond it changes are not saved, and alerts are still sent.
+pub(crate) const INCIDENTS_BYTES_MAX: u64 = 64 << 20;

@@ -3,6 +3,7 @@
 //! Always true: an alert that is sent has the label [`TENANT_LABEL`] with the name of its tenant, or lacks it if that is
 //! `default`. No rule and no data can change that.
 
+use crate::incidents::{self, Incidents, StoredIncident};
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRules};
 use crate::silences::{Silence, Silences};
 use crate::tenant_label::{TENANT_LABEL, tenant_label};
@@ -14,8 +15,8 @@ use service::tenant_file;
 use service::tenant_file::{Entry, TenantEntries};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// Takes the value of a label that a rule or its data named like [`TENANT_LABEL`].
 const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
@@ -57,6 +58,10 @@ pub struct RuleRegistry {
     pub silences: Arc<Silences>,
     /// The rules that tenants have saved.
     pub saved: SavedRules,
+    /// The incidents that are tracked.
+    pub incidents: Incidents,
+    /// The address of the web UI once it is bound. Links to incidents use it unless there is an external URL.
+    pub own_url: OnceLock<String>,
 }
 
 impl RuleRegistry {
@@ -71,13 +76,24 @@ impl RuleRegistry {
         let (silences, saved) =
             (Arc::new(Silences::open(disk.clone(), dir, clock)), SavedRules::open(disk.clone(), dir));
         let of_files = Mutex::new((tenant, Groups::new()));
-        let (of_saved, evaluated_by, do_files_differ) = Default::default();
-        RuleRegistry { external_labels, of_files, of_saved, evaluated_by, do_files_differ, silences, saved }
+        let (of_saved, evaluated_by, do_files_differ, own_url) = Default::default();
+        let incidents = Incidents::open(disk.clone(), dir);
+        RuleRegistry {
+            external_labels,
+            of_files,
+            of_saved,
+            evaluated_by,
+            do_files_differ,
+            silences,
+            saved,
+            incidents,
+            own_url,
+        }
     }
 
-    /// The silences and the saved rules, for sharing them with other collectors.
-    pub fn entries(&self) -> [Arc<dyn TenantEntries>; 2] {
-        [self.silences.file.clone(), self.saved.0.clone()]
+    /// The silences, the saved rules and the incidents, for sharing them with other collectors.
+    pub fn entries(&self) -> [Arc<dyn TenantEntries>; 3] {
+        [self.silences.file.clone(), self.saved.0.clone(), self.incidents.0.clone()]
     }
 
     /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
@@ -106,11 +122,11 @@ impl RuleRegistry {
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
-    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, String>); 2] {
+    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, String>); 3] {
         fn of<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, String>) {
             (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|own| own.len()).sum()))
         }
-        [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir)]
+        [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir), of::<StoredIncident>(disk, dir)]
     }
 
     /// Replaces the state of the rule files with the latest evaluation, which covered this tenant.
@@ -161,11 +177,14 @@ impl RuleRegistry {
         LabelSet::new(labels.chain(own.map(|name| (TENANT_LABEL.into(), name.into()))).collect())
     }
 
-    /// The labels, as they are sent, of a tenant's pending and firing alerts.
+    /// The labels, as they are sent, of a tenant's pending and firing alerts, and of its open incidents.
     pub fn alert_labels(&self, tenant: &TenantName) -> Vec<LabelSet> {
         let groups = self.groups(tenant);
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts);
-        alerts.map(|alert| self.sent_labels(tenant, &alert.labels)).collect()
+        let open = self.incidents.of(tenant).into_iter().filter(|incident| incident.closed.is_none());
+        let labels =
+            alerts.map(|alert| alert.labels.clone()).chain(open.map(|incident| incidents::labels_of(&incident)));
+        labels.map(|labels| self.sent_labels(tenant, &labels)).collect()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Runs rules: a thread evaluates the rule files, another the [`saved`] rules, and a task sends the alerts.
+//! Runs rules: a thread evaluates the rule files, another the [`saved`] rules, a third is the [`watcher`] of findings, and a task sends the alerts.
 //!
 //! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
 //! notification leaves anyway, because it may be the one about that disk.
@@ -9,6 +9,7 @@
 mod leadership;
 mod published;
 mod saved;
+mod watcher;
 
 use crate::notifier::{AlertBatch, AlertReceivers, NotificationLog, Notifier, ReceiverSettings};
 use crate::registry::RuleRegistry;
@@ -33,6 +34,7 @@ use tokio::sync::mpsc;
 
 pub use leadership::{Leadership, LeadershipResources};
 pub use saved::SavedRulesRunner;
+pub use watcher::IncidentWatcher;
 
 /// The file of alerts in the data directory.
 const STATE_FILE: &str = "alerts";
@@ -66,6 +68,20 @@ pub struct RulesSettings {
     pub receivers: ReceiverSettings,
     /// The external labels and URL that alerts carry.
     pub external: External,
+    /// Whether incidents are sent to the receivers.
+    pub notifies_incidents: bool,
+}
+
+/// The bodies of the threads, and the task that sends alerts.
+pub struct Runners {
+    /// Evaluates the rule files.
+    pub files: RulesRunner,
+    /// Evaluates the saved rules.
+    pub saved: SavedRulesRunner,
+    /// Watches findings.
+    pub watcher: IncidentWatcher,
+    /// Sends the alerts of all three.
+    pub notifier: Notifier,
 }
 
 /// Evaluates a group of any tenant, and passes its alerts on.
@@ -165,12 +181,8 @@ impl AlertFile {
 }
 
 impl RulesRunner {
-    /// Returns the bodies of the two threads, and the task that sends alerts.
-    pub fn new(
-        settings: RulesSettings,
-        resources: RulesResources,
-        book: Arc<RuleRegistry>,
-    ) -> (RulesRunner, Notifier, SavedRulesRunner) {
+    /// Returns itself with the other runners.
+    pub fn with_others(settings: RulesSettings, resources: RulesResources, book: Arc<RuleRegistry>) -> Runners {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
         let RulesSettings { receivers, external, .. } = &settings;
         let log = NotificationLog::new(resources.disk.clone(), &resources.data_dir);
@@ -203,6 +215,10 @@ impl RulesRunner {
         let (memory, search_timeout) = (budget.share(memory_bytes / 2), saved::SEARCH_TIMEOUT);
         let of_saved = Evaluator { memory, search_timeout, ..evaluator.clone() };
         let saved = SavedRulesRunner::new(of_saved, file(saved::STATE_FILE, saved::STATE_FORMAT), settings.interval);
+        let watcher = IncidentWatcher::new(
+            Evaluator { memory: budget.share(memory_bytes), ..evaluator.clone() },
+            settings.notifies_incidents,
+        );
         let runner = RulesRunner {
             settings,
             evaluator,
@@ -217,7 +233,7 @@ impl RulesRunner {
             leadership: Leadership::default(),
             texts: Default::default(),
         };
-        (runner, sender, saved)
+        Runners { files: runner, saved, watcher, notifier: sender }
     }
 
     /// Evaluates the rule files on the calling thread, until `stop` is set.

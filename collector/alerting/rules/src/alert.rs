@@ -78,6 +78,13 @@ impl Alert {
         }
     }
 
+    /// A firing alert that no rule raised, as it is sent at `now_ms`.
+    pub fn raised(labels: LabelSet, fired_ms: i64, now_ms: i64) -> Alert {
+        let times =
+            Alert { active_ms: fired_ms, fired_ms: Some(fired_ms), sent_ms: Some(now_ms), ..Alert::sample(labels) };
+        Alert { annotations: Vec::new(), earliest_ms: fired_ms, ..times }
+    }
+
     /// When it was last sent, in milliseconds; when it became active if it never was.
     pub fn sent_ms(&self) -> i64 {
         self.sent_ms.unwrap_or(self.active_ms)
@@ -89,8 +96,11 @@ impl Alert {
     }
 
     /// Its address on the Alerts page; empty without an `external_url`. The address also holds `link`, so that it still
-    /// leads to the chart or the records when the alert is over.
+    /// leads to the chart or the records when the alert is over. A `link` that is a whole URL is the address itself.
     pub fn url(&self, external_url: &str) -> String {
+        if let Some(url) = self.link.as_ref().filter(|link| link.starts_with("http")) {
+            return url.clone();
+        }
         if external_url.is_empty() {
             return String::new();
         }

@@ -39,5 +39,5 @@ pub use missing::MissingCollectors;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
 pub use search::{Arrivals, Curves, GroupTexts, Records, Search, SearchRequest, Sequences, Table, TableCell};
-pub use template::{External, Notification, Template, TemplateError, strip_markup};
+pub use template::{External, Notification, Template, TemplateError, strip_markup, url_query};
 pub use unit_test::{TestFile, TestReport};

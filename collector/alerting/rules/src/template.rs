@@ -204,7 +204,7 @@ impl Environment for Expander<'_> {
 }
 
 /// Escapes a text for the query of a URL.
-pub(crate) fn url_query(text: &str) -> Result<String, String> {
+pub fn url_query(text: &str) -> Result<String, String> {
     go_template::url_query(text, TEXT_BYTES_MAX)
 }
 

@@ -63,7 +63,8 @@ fn shown(batch: &DecodedRecords) -> Vec<String> {
         let key_of = |entry: usize| &**rows.keys.get(*rows.key.get(entry).unwrap() as usize).unwrap();
         let refusal = rows.entries(row).find(|entry| key_of(*entry) == PROXY_REFUSAL_KEY);
         if !batch.spans.added.is_empty() {
-            assert_eq!(rows.entries(row).last().map(key_of), Some("trace_state"), "fields of the span come last");
+            let last = rows.entries(row).map(key_of).rfind(|key| *key != model::AddedAttribute::Failure.key());
+            assert_eq!(last, Some("trace_state"), "fields of the span come last");
         }
         let words = [
             format!("{}/{}", id.name, id.k8s_namespace).trim_end_matches('/').to_owned(),
@@ -167,7 +168,7 @@ fn a_name_that_ends_in_proxy_needs_another_sign_of_envoy() {
 
 #[test]
 fn a_service_that_is_no_proxy_keeps_its_name() {
-    check("service.name=cart.shop", &[("server 1 0 x component=http http.status_code=500", "cart.shop app")]);
+    check("service.name=cart.shop", &[("server 1 0 x component=http http.status_code=500", "cart.shop app failed")]);
     check("service.name=auth.proxy telemetry.sdk.language=go", &[("server 1 0 x component=proxy", "auth.proxy app")]);
     check("service.name=auth-proxy", &[("server 1 0 x direction=inbound node_id=7", "auth-proxy app")]);
     check("service.name=cart linkerd.io/workload-ns=shop", &[("server 1 0 x", "cart app")]);

@@ -50,10 +50,13 @@ fn every_field_of_a_span_arrives() {
     assert_eq!((spans.duration[0], spans.parent_span_id[0][7]), (250_000_000, 0xb8));
     assert_eq!((spans.kind[0], spans.status[0]), (SpanKind::Server.number(), SpanStatus::Error.number()));
     let added = AddedAttributes(spans.added[0]);
-    assert_eq!(added.count(), AddedAttribute::ALL.len());
+    // The others are marks of the decoder.
+    let sent: Vec<&str> =
+        AddedAttribute::ALL.map(AddedAttribute::key).into_iter().filter(|key| !key.starts_with("outrigger.")).collect();
+    assert_eq!(added.count(), sent.len());
     let attributes = attributes(&batch, 0);
     let behind: Vec<&str> = attributes[6..].iter().map(|(key, _)| key.as_str()).collect();
-    assert_eq!(behind, AddedAttribute::ALL.map(AddedAttribute::key));
+    assert_eq!(behind, sent);
     let text = |key: &str| attributes.iter().find(|(name, _)| name == key).unwrap().1.to_string();
     assert_eq!(text("status_message"), "\"stock did not answer\"");
     let events = text("events");

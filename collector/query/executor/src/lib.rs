@@ -72,7 +72,9 @@ pub mod scanning {
     pub use crate::limits::ENTRY_BYTES;
     pub use crate::matching::matches_of;
     pub use crate::newest::Newest;
-    pub use crate::patterns::{CountedPattern, PatternCell, PatternGrouping, count_patterns};
+    pub use crate::patterns::{
+        CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns,
+    };
     pub use crate::sample::scrambled;
     pub use crate::scan::{
         Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Window, prefetching, scan_all,

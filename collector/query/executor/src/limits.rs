@@ -64,3 +64,5 @@ pub const SPANSET_SPANS_MAX: usize = 100;
 pub(crate) const PREFETCHED_PARTS: usize = 8;
 /// A search first opens this many of the newest parts that are only in the bucket, and then each time four times as many.
 pub(crate) const FIRST_REMOTE_PARTS: usize = 4;
+/// Most shapes of a joined pattern that are listed with it: the most frequent.
+pub(crate) const PATTERN_SHAPES_MAX: usize = 20;

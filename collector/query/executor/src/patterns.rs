@@ -1,20 +1,23 @@
 //! The patterns of the matching records: the count of each, its newest record, and its trend over time.
 //!
-//! A pattern is the shape of a record's message (see `text-index`), or the whole message if it has none. A record with
-//! neither a body nor a message has no pattern. The counts are the same as those of the pipe `patterns`.
+//! Records are counted by the shape of their message (see `text-index`), or by the whole message if it has none. A pattern is
+//! one shape, or several that are [`joined`]. A record with neither a body nor a message has no pattern. The counts are the same as those of the pipe `patterns`.
 //!
 //! One pass counts all patterns by bucket, mostly from summaries ([`counts`]). Then only the newest record of each
 //! pattern that is shown is read.
 
 mod counts;
+mod joined;
 mod tally;
 
 pub use counts::{PatternGrouping, count_patterns};
+pub(crate) use joined::groups_of;
+pub use joined::{JoinedPattern, join_patterns};
 pub use tally::{CountedPattern, PatternCell};
 
 use crate::found_rows::FoundRows;
 use crate::histogram::Grid;
-use crate::limits::{PIPES_GRACE, TREND_BUCKETS_AT_ONCE};
+use crate::limits::{PATTERN_SHAPES_MAX, PIPES_GRACE, TREND_BUCKETS_AT_ONCE};
 use crate::newest::FoundRecord;
 use crate::result::ResultMemory;
 use crate::scan::{Scan, Sources, Window};
@@ -68,8 +71,12 @@ pub struct PatternsResult {
 /// One pattern.
 #[derive(Debug)]
 pub struct PatternFacts {
-    /// The shape, with `<_>` for what varies in it.
+    /// Its text, with `<_>` for what varies in it.
     pub pattern: Box<str>,
+    /// The most frequent of the shapes that it joins, each with its count; empty if it is one shape.
+    pub shapes: Vec<(Box<str>, u64)>,
+    /// How many shapes it joins.
+    pub shape_count: usize,
     /// How many records have it.
     pub count: u64,
     /// The message of its newest record; empty when that record could not be read.
@@ -94,19 +101,21 @@ pub fn patterns(
     let is_one_pass = grid.count() <= TREND_BUCKETS_AT_ONCE;
     let grouping = if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), ..by_bucket } };
     let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
-    let (mut shown, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
+    let (counted, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
+    let mut shown = join_patterns(counted, guard);
     let mut result = PatternsResult {
         has_more: shown.len() > request.count,
         scanned: progress.scanned,
         matched: progress.matched,
         ..PatternsResult::default()
     };
-    shown.sort_by_cached_key(|pattern| (Reverse(pattern.count()), pattern.shape.clone()));
+    shown.sort_by_cached_key(|pattern| (Reverse(pattern.all.count()), pattern.all.shape.clone()));
     shown.truncate(request.count);
     shown.shrink_to_fit();
     // The counts of all other patterns are gone. A shape is held twice, the second time with `<_>`.
-    let bytes = |pattern: &CountedPattern| {
-        size_of::<PatternFacts>() * 2 + pattern.shape.len() * 4 + size_of_val(pattern.cells.as_slice()) * 2
+    let bytes = |JoinedPattern { all, shapes }: &JoinedPattern| {
+        let shapes = shapes.iter().map(|(shape, _)| shape.len() * 2 + size_of::<(Box<str>, u64)>() * 2).sum::<usize>();
+        size_of::<PatternFacts>() * 2 + all.shape.len() * 4 + size_of_val(all.cells.as_slice()) * 2 + shapes
     };
     progress.memory.iter_mut().for_each(|memory| memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64));
     result.memory.append(&mut progress.memory);
@@ -121,34 +130,43 @@ pub fn patterns(
         return Ok(result);
     }
     if is_one_pass {
-        add_trends(&shown, &shown, &grid, &mut result, guard)?;
+        add_trends(&shown, None, &grid, &mut result, guard)?;
         return Ok(result);
     }
-    let shapes: Vec<&str> = shown.iter().map(|pattern| &*pattern.shape).collect();
+    let shapes: Vec<&str> = shown.iter().flat_map(|pattern| &pattern.shapes).map(|(shape, _)| &**shape).collect();
     let only_shown = PatternGrouping { only: Some(&shapes), ..by_bucket };
     let counted = count_patterns(snapshot, &request.filter, request.range, only_shown, guard)?;
     result.cut_short = result.cut_short.into_iter().chain(counted.cut_short).min();
     result.work = result.work.and(counted.work);
     if !matches!(counted.cut_short, Some(CutShort::Deadline | CutShort::Memory)) {
-        add_trends(&shown, &counted.outputs, &grid, &mut result, guard)?;
+        add_trends(&shown, Some(&counted.outputs), &grid, &mut result, guard)?;
     }
     Ok(result)
 }
 
-fn facts(counted: &CountedPattern) -> PatternFacts {
-    let pattern = counted.shape.replace(PLACEHOLDER, "<_>").into();
-    PatternFacts { pattern, count: counted.count(), example: "".into(), record: None, trend: Vec::new() }
+fn facts(JoinedPattern { all, shapes }: &JoinedPattern) -> PatternFacts {
+    let shown = |shape: &str| Box::from(shape.replace(PLACEHOLDER, "<_>"));
+    let listed = shapes.iter().take(if shapes.len() > 1 { PATTERN_SHAPES_MAX } else { 0 });
+    PatternFacts {
+        pattern: shown(&all.shape),
+        shapes: listed.map(|(shape, count)| (shown(shape), *count)).collect(),
+        shape_count: shapes.len(),
+        count: all.count(),
+        example: "".into(),
+        record: None,
+        trend: Vec::new(),
+    }
 }
 
 /// Reads the newest record of each pattern, row group by row group.
 fn add_examples(
     sources: &Sources,
-    shown: &[CountedPattern],
+    shown: &[JoinedPattern],
     output: &mut PatternsResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let newest = |pattern: &CountedPattern| {
-        let NewestRecord { time, sequence, collector, source, row } = pattern.newest;
+    let newest = |pattern: &JoinedPattern| {
+        let NewestRecord { time, sequence, collector, source, row } = pattern.all.newest;
         let position = RecordPosition { time: Timestamp(time), sequence, collector };
         FoundRecord { position, source, row }
     };
@@ -173,10 +191,11 @@ fn add_examples(
     result
 }
 
-/// Fills the trends of the patterns that are shown from counts by bucket, unless memory is short.
+/// Fills the trends of the patterns that are shown from their own cells, or from the counts of shapes by bucket. Does nothing if
+/// memory is short.
 fn add_trends(
-    shown: &[CountedPattern],
-    by_bucket: &[CountedPattern],
+    shown: &[JoinedPattern],
+    by_bucket: Option<&[CountedPattern]>,
     grid: &Grid,
     result: &mut PatternsResult,
     guard: &QueryGuard,
@@ -190,12 +209,13 @@ fn add_trends(
     }
     result.bucket_starts = grid.starts().collect();
     let by_shape: HashMap<&str, &[PatternCell]> =
-        by_bucket.iter().map(|counted| (&*counted.shape, counted.cells.as_slice())).collect();
+        by_bucket.into_iter().flatten().map(|counted| (&*counted.shape, counted.cells.as_slice())).collect();
     for (pattern, counted) in result.patterns.iter_mut().zip(shown) {
         pattern.trend = vec![0; grid.count()];
-        for cell in by_shape.get(&*counted.shape).copied().unwrap_or_default() {
+        let of_shapes = counted.shapes.iter().filter_map(|(shape, _)| by_shape.get(&**shape).copied()).flatten();
+        for cell in of_shapes.chain(counted.all.cells.iter().filter(|_| by_bucket.is_none())) {
             if let Some(count) = pattern.trend.get_mut(cell.cell) {
-                *count = cell.count;
+                *count += cell.count;
             }
         }
     }

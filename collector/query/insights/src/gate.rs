@@ -12,12 +12,14 @@ mod neighbours;
 mod profile;
 
 pub use changes::{Change, ChangeKind, Effect};
+pub(crate) use changes::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
 pub use evidence::Count;
 pub use profile::{Histogram, Profile, Step, StepRole, StepTally};
 
 use crate::findings::first_seen;
 use crate::findings::query_text::{equals, of_service};
 use crate::limits::{GATE_BASELINE, GATE_JUDGED_MAX, GATE_LAST_PART_MAX, GATE_LOOKBACK, GATE_SETTLE, GATE_WARM_UP_MAX};
+use crate::services::Answering;
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, search};
 use model::{Filter, Present, Record, Signal, TimeRange, Value};
@@ -254,8 +256,11 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     let is_beside = beside.is_some();
     old_side.range = if is_beside { judged } else { before };
     let old = beside.map_or_else(|| profile::read(sources, &old_side, &mut effort), Ok)?;
-    let mut neighbours = |range| Neighbours::read(sources, &request.service, range, &mut effort);
-    let times = [neighbours(judged)?, neighbours(before)?];
+    let mut answering = Answering::default();
+    let mut neighbours = |range| Neighbours::read(sources, &request.service, range, &mut answering, &mut effort);
+    // The time before tells who answered at an address that has gone silent.
+    let earlier = neighbours(before)?;
+    let times = [neighbours(judged)?, earlier];
     let mut changes = blamed([&new, &old], &Surroundings { service: &request.service, times }, is_beside);
     let has_enough_traffic = changes::has_enough_traffic(&new, &old);
     let mut seconds = None;
@@ -266,6 +271,7 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
         seconds = Some(lengths.map(|length| length.as_secs_f64()));
     }
     changes.extend(changes::missing_work([&new, &old], seconds).filter(|_| has_enough_traffic));
+    changes::excuse_fixes(&mut changes, [&new, &old]);
     let changes = finished(changes, [&new_side.query, &old_side.query]);
 
     let has = |effect| changes.iter().any(|change| change.effect == effect);
@@ -348,6 +354,7 @@ fn previous(
 fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside: bool) -> Vec<Change> {
     let mut changes = changes::between(new, old);
     changes.extend(surroundings.callers(is_beside, changes::threshold(new)));
+    changes.extend(surroundings.waiting_callers(is_beside, changes::threshold(new)));
     // A callee that gets new or more calls may suffer from them.
     let is_load = |change: &&Change| {
         matches!(change.kind, ChangeKind::NewCall | ChangeKind::CallsPerRequest) && change.effect != Effect::Better

@@ -15,13 +15,15 @@
 use crate::services::{peer_of, proxy_facts_of};
 use basics::Timestamp;
 use model::{
-    Level, Peer, PeerKind, ProxyRefusal, ProxyRole, Record, ServiceId, ServiceNames, SpanId, SpanKind, SpanStatus,
-    Value,
+    AddedAttribute, Level, Peer, PeerKind, ProxyRefusal, ProxyRole, Record, ServiceId, ServiceNames, SpanId, SpanKind,
+    SpanStatus, Value,
 };
 use std::collections::{BTreeMap, HashMap};
 
 /// Deepest step that is listed; deeper work is attributed to it.
 const DEPTH_MAX: u32 = 32;
+/// A shorter wait in a queue is no step: two clocks may differ by as much.
+const WAIT_NANOS_MIN: i64 = 10_000_000;
 /// The attribute that names a topic.
 const DESTINATION: &str = "messaging.destination.name";
 
@@ -32,7 +34,7 @@ pub struct RequestStep {
     pub kind: StepKind,
     /// The service, or what was called: `valkey/0`, `outrigger/orders`.
     pub name: Box<str>,
-    /// What was done there first.
+    /// What was done there: the first request, or of calls one that failed, or else the longest.
     pub work: Box<str>,
     /// How many steps are above it.
     pub depth: u32,
@@ -119,6 +121,12 @@ struct Seen<'a> {
     kind: SpanKind,
 }
 
+impl Seen<'_> {
+    fn is_uncounted(&self) -> bool {
+        self.record.span.is_some_and(|span| span.added.has(AddedAttribute::Uncounted))
+    }
+}
+
 struct Way<'a> {
     spans: Vec<Seen<'a>>,
     children: HashMap<usize, Vec<usize>>,
@@ -193,7 +201,9 @@ impl<'a> Way<'a> {
             return Some((StepKind::Service, span.service.clone()));
         }
         let is_call = is_outbound || (span.kind.is_call() && span.proxy != Some(ProxyRole::Inbound));
-        if !is_call {
+        // A span around or within the one that counts is part of the same call.
+        let is_nested = span.parent.iter().chain(self.below(place)).any(|other| self.spans[*other].kind.is_call());
+        if !is_call || (span.is_uncounted() && is_nested) {
             return None;
         }
         let (proxies, is_served) = self.way_out(place);
@@ -202,7 +212,7 @@ impl<'a> Way<'a> {
             return None;
         }
         let upstream = proxies.iter().find_map(|proxy| proxy_facts_of(self.spans[*proxy].record).upstream);
-        let named = peer_of(span.record).map(|(peer, _)| peer);
+        let named = peer_of(span.record);
         let peer = match upstream {
             Some(name) if named.as_ref().is_none_or(|peer| peer.kind == PeerKind::External) => {
                 Peer { kind: PeerKind::External, name }
@@ -310,12 +320,37 @@ impl<'a> Way<'a> {
         self.gather(spans, of, &mut found);
         let mut found: Vec<(StepKey, Gathered)> = found.into_iter().collect();
         found.sort_by_key(|(_, gathered)| gathered.members.iter().map(|member| self.spans[*member].start).min());
+        let has_wait = found.iter().any(|((kind, _), _)| *kind == StepKind::Waiting);
         for ((kind, name), Gathered { members, below }) in found {
             let service = &*self.spans[members[0]].service;
             let inner = if kind == StepKind::Waiting { None } else { Some(service) };
+            steps.extend(self.wait_before(&members, depth).filter(|_| kind == StepKind::Consumer && !has_wait));
             steps.push(self.step(kind, name, depth, &members, &below));
             self.tell_of(&below, inner, depth + 1, steps);
         }
+    }
+
+    /// The time from the end of a producer to the start of its first consumer.
+    fn wait_before(&self, consumers: &[usize], depth: u32) -> Option<RequestStep> {
+        let first = consumers.iter().map(|place| &self.spans[*place]).min_by_key(|span| span.start)?;
+        let producer = first.parent.map(|parent| &self.spans[parent]).filter(|span| span.kind == SpanKind::Producer)?;
+        let nanos = Some(first.start.saturating_sub(producer.end)).filter(|nanos| *nanos >= WAIT_NANOS_MIN)?;
+        Some(RequestStep {
+            kind: StepKind::Waiting,
+            name: peer_of(first.record)
+                .or_else(|| peer_of(producer.record))
+                .map_or_else(|| first.service.clone(), |queue| queue.name),
+            work: Box::default(),
+            depth,
+            start: Timestamp(producer.end),
+            duration_nanos: nanos,
+            own_nanos: nanos,
+            times: 1,
+            errors: 0,
+            warnings: 0,
+            logs: 0,
+            proxy: None,
+        })
     }
 
     fn step(&self, kind: StepKind, name: Box<str>, depth: u32, members: &[usize], below: &[usize]) -> RequestStep {
@@ -339,8 +374,17 @@ impl<'a> Way<'a> {
         // A service names a request better than its sidecar does, and knows better whether it failed.
         let is_own_request = |span: &&Seen<'_>| span.proxy.is_none() && span.kind == SpanKind::Server;
         let own_requests = || within.iter().map(|place| &self.spans[*place]).filter(is_own_request);
-        let named = own_requests().min_by_key(|span| span.start).unwrap_or(first);
-        let errors = spans().filter(is_error).count().max(own_requests().filter(is_error).count());
+        let counted = || spans().filter(|span| !span.is_uncounted());
+        let is_call = !matches!(kind, StepKind::Service | StepKind::Consumer);
+        let telling =
+            counted().filter(|_| is_call).max_by_key(|span| (is_error(span), span.end - span.start, -span.start));
+        // Waiting for a connection is worth naming if it took most of the time.
+        let longest = spans().filter(|span| is_call && span.is_uncounted()).max_by_key(|span| span.end - span.start);
+        let longest = longest.filter(|longest| {
+            telling.is_some_and(|span| !is_error(&span) && (longest.end - longest.start) / 2 > span.end - span.start)
+        });
+        let named = own_requests().min_by_key(|span| span.start).or(longest).or(telling).unwrap_or(first);
+        let errors = counted().filter(is_error).count().max(own_requests().filter(is_error).count());
         RequestStep {
             kind,
             name,
@@ -352,7 +396,7 @@ impl<'a> Way<'a> {
             start: Timestamp(first.start),
             duration_nanos: end.saturating_sub(first.start),
             own_nanos: own,
-            times: u32::try_from(members.len()).unwrap_or(u32::MAX),
+            times: u32::try_from(counted().count().max(1)).unwrap_or(u32::MAX),
             errors: u32::try_from(errors).unwrap_or(u32::MAX),
             warnings,
             logs,
@@ -372,7 +416,7 @@ fn waited_in(record: &Record) -> Option<&str> {
 }
 
 /// How much time some stretches cover that `without` does not.
-fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
+pub(crate) fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
     let total = |stretches: &mut Vec<(i64, i64)>| {
         stretches.sort_unstable();
         let (mut sum, mut reached) = (0i64, i64::MIN);

@@ -21,8 +21,9 @@ pub use compare::{
     compare_records, duration_bound, durations, of_operation, slow_operations,
 };
 pub use findings::{
-    Called, Caller, Fault, FaultFigures, FaultKind, FindingsRequest, FindingsResult, NewPattern, Only, Release,
-    SharedValue, findings,
+    Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Finding, FindingsRequest, FindingsResult,
+    FindingsSources, Incident, NewPattern, Only, Release, Severity, SharedValue, TrackedIncident, Watch, Watcher,
+    findings,
 };
 pub use gate::{
     Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateRequest, GateResult, Histogram, Profile, Side,

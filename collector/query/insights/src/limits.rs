@@ -112,3 +112,5 @@ pub(crate) const GATE_SETTLE: Duration = Duration::from_secs(10);
 pub(crate) const NAMES_REMOTE_BYTES_MAX: u64 = 256 << 20;
 /// The same limit as a number of parts.
 pub(crate) const NAMES_REMOTE_PARTS_MAX: usize = 256;
+/// The graph looks this far before its range for the service that answered at an address where most calls fail.
+pub(crate) const ANSWERING_LOOKBACK: Duration = Duration::from_secs(3_600);

@@ -1,6 +1,6 @@
 //! The requests of services: how many, how many failed, how long they took, and which service calls which.
 //!
-//! A *request* is a span that serves a caller (server, consumer), or one without a parent. Work within a service and its
+//! A *request* is a span that serves a caller (server, consumer), or work without a parent. Work within a service and its
 //! calls to others are not requests. A sidecar's span is one only if the service itself reports none for it. Quantiles
 //! are within half a per cent of the exact ones. A sampled span counts for as many as its trace state says.
 //!
@@ -10,9 +10,9 @@ mod graph;
 mod peers;
 mod series;
 
-pub(crate) use graph::target_of;
+pub(crate) use graph::{Answering, target_of};
 pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
-pub(crate) use peers::{NamedBy, peer_of, proxy_facts_of};
+pub(crate) use peers::{peer_of, peer_of_class, proxy_facts_of};
 pub use series::{SeriesResult, SeriesShape, ServiceBucket, service_series};
 
 use crate::traffic::{Selection, Senders, Wanted, count};
@@ -121,17 +121,19 @@ pub fn services(
     let traffic =
         count(request.of(snapshot), if senders.has_proxies { Wanted::Calls } else { Wanted::Requests }, guard)?;
     let names = traffic.names(request.of(snapshot), guard);
-    let groups = Graph::of(&traffic.counts, &names).nodes.into_iter().filter_map(|((_, service), tally)| {
-        let (figures, proxy) = tally.figures();
-        Some(GroupFigures {
-            service,
-            operation: None,
-            figures,
-            proxy,
-            spans: tally.spans.rounded(),
-            last: Timestamp(tally.last?),
-        })
-    });
+    let groups = Graph::of(&traffic.counts, &names, Answering::default()).nodes.into_iter().filter_map(
+        |((_, service), tally)| {
+            let (figures, proxy) = tally.figures();
+            Some(GroupFigures {
+                service,
+                operation: None,
+                figures,
+                proxy,
+                spans: tally.spans.rounded(),
+                last: Timestamp(tally.last?),
+            })
+        },
+    );
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
     Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
@@ -143,7 +145,7 @@ pub fn service_labels(
     guard: &QueryGuard,
 ) -> Result<(Vec<Box<str>>, Option<CutShort>), QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Requests, guard)?;
-    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot), guard)).nodes;
+    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot), guard), Answering::default()).nodes;
     let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
     Ok((labels.collect(), traffic.cut_short))
 }

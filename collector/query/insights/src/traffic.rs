@@ -32,6 +32,8 @@ pub(crate) enum Wanted<'a> {
     Operations(&'a str),
     /// The course of each operation, in slots of this many nanoseconds.
     Courses(i64),
+    /// The same, with the calls to each peer apart.
+    CoursesByPeer(i64),
 }
 
 /// Which spans are counted.
@@ -129,7 +131,11 @@ impl Counter<'_> {
         };
         let make = || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 });
         // A course has each span in the slot of its start.
-        let window = if matches!(wanted, Wanted::Courses(_)) { Window::of(range) } else { Window::overlapping(range) };
+        let window = if matches!(wanted, Wanted::Courses(_) | Wanted::CoursesByPeer(_)) {
+            Window::of(range)
+        } else {
+            Window::overlapping(range)
+        };
         let scan = scan_with_summaries(snapshot, &filter, window, guard, accept, make)?;
         traffic.scanned = traffic.scanned.max(scan.scanned);
         traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
@@ -164,7 +170,7 @@ impl Traffic {
                 found.iter().for_each(|(class, total)| totals.absorb_one(*class, total));
                 Some(())
             }
-            (Wanted::Courses(_), _) => {
+            (Wanted::Courses(_) | Wanted::CoursesByPeer(_), _) => {
                 let table = read(Table::Courses)?.filter(|table| courses.can_absorb(&table.bytes));
                 let Some(table) = table else { return Ok(false) };
                 courses.absorb_table(&table.bytes, classes)
@@ -238,10 +244,13 @@ impl Counts {
         let (names, width) = match wanted {
             Wanted::Requests | Wanted::Calls => (Names::None, 1),
             Wanted::Operations(_) => (Names::All, 1),
-            Wanted::Courses(width) => (Names::Frequent, width),
+            Wanted::Courses(width) | Wanted::CoursesByPeer(width) => (Names::Frequent, width),
         };
         Counts {
-            classifier: Classifier::new(Detail { names, has_attributes: wanted == Wanted::Calls }),
+            classifier: Classifier::new(Detail {
+                names,
+                has_attributes: matches!(wanted, Wanted::Calls | Wanted::CoursesByPeer(_)),
+            }),
             totals: Totals::default(),
             courses: Courses::new(width),
             calls: Calls::new(share),
@@ -288,7 +297,7 @@ impl Accumulator for Reader<'_> {
         self.counts.classifier.touch(columns);
         match self.wanted {
             Wanted::Calls => Calls::touch(columns),
-            Wanted::Courses(_) => Courses::touch(columns),
+            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => Courses::touch(columns),
             Wanted::Requests | Wanted::Operations(_) => {}
         }
     }
@@ -298,7 +307,7 @@ impl Accumulator for Reader<'_> {
         let (columns, Counts { classifier, totals, courses, calls }) = (matches.columns(), &mut self.counts);
         let rows = classifier.classify(columns, matches.rows());
         match self.wanted {
-            Wanted::Courses(_) => courses.add(columns, &classifier.classes, &rows),
+            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => courses.add(columns, &classifier.classes, &rows),
             Wanted::Requests | Wanted::Calls | Wanted::Operations(_) if self.is_first => totals.add(columns, &rows),
             Wanted::Requests | Wanted::Calls | Wanted::Operations(_) => {}
         }

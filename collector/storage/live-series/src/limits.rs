@@ -181,3 +181,5 @@ pub const PRODUCERS_SHARE: u64 = 16;
 
 /// Most links of a consumer's span that make calls; further ones make none.
 pub const LINKS_MAX: usize = 1_024;
+/// Addresses whose service is remembered, for each tenant. A call that fails at a further one goes to that address.
+pub(crate) const ADDRESSES_MAX: usize = 256;

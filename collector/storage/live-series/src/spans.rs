@@ -13,7 +13,7 @@ mod repeats;
 use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, SIDE_BYTES, Service, Side, SpanKey, key_of};
 use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
 use crate::labels::cut;
-use crate::limits::{COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUCERS_SHARE};
+use crate::limits::{ADDRESSES_MAX, COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUCERS_SHARE};
 use crate::numbers;
 use crate::table::{FamilyKind, Table};
 use basics::{TextHash, Timestamp};
@@ -63,6 +63,8 @@ pub(crate) struct SpanSeries {
     /// The services that have sent spans.
     ids: HashSet<ServiceId>,
     names: ServiceNames,
+    /// The service that answers at each address that names none; `None` where several do. It gets the calls that fail there.
+    answering: HashMap<Box<str>, Option<Box<str>>>,
     /// The names of those that have sent spans themselves, not only through a proxy.
     instrumented: HashSet<Box<str>>,
 }
@@ -259,7 +261,7 @@ impl Table {
 
     fn count_own_span(&mut self, span: &CountedSpan<'_>) {
         let ([own, parent], now) = (span.keys(), span.measured.received);
-        let is_request = span.kind.is_request() || (parent.is_none() && span.service.proxy.is_none());
+        let is_request = span.kind.is_request_as(parent.is_none() && span.service.proxy.is_none());
         let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
         self.count_operation(span.service, key, &span.measured);
         let calls = &mut self.counted.calls;
@@ -454,7 +456,21 @@ impl Table {
     }
 
     fn count_call(&mut self, call: &Side, callee_side: Option<&Side>, received: Timestamp) {
-        let Some(edge) = Edge::of(call, callee_side, &self.counted.names) else { return };
+        let Some(mut edge) = Edge::of(call, callee_side, &self.counted.names) else { return };
+        if let Some(address) = call.peer.as_ref().filter(|peer| peer.kind == PeerKind::External).map(|peer| &peer.name)
+        {
+            let is_full = self.counted.answering.len() >= ADDRESSES_MAX;
+            match (self.counted.answering.get_mut(address), callee_side) {
+                (Some(known), Some(_)) => _ = known.take_if(|known| **known != *edge.server),
+                (None, Some(_)) if !is_full => {
+                    _ = self.counted.answering.insert(address.clone(), Some((*edge.server).into()))
+                }
+                (Some(Some(known)), None) if edge.connection.is_some() => {
+                    edge = Edge { server: (**known).into(), connection: None, ..edge }
+                }
+                _ => {}
+            }
+        }
         let callee = callee_side.unwrap_or(call);
         let measured = SpanMeasurement {
             // Behind a proxy, the callee's span may be a failed attempt that the proxy then retried successfully.

@@ -9,8 +9,8 @@ use arrow_schema::{DataType, Field};
 use basics::Timestamp;
 use engine::{AttributeColumn, Batch, Layout, OwnColumn, PassedPage, RestColumn, Storage, Texts};
 use model::{
-    AddedAttribute, AddedAttributes, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind, SpanStatus,
-    TraceId, Value, ValueKind, message_in_body,
+    AddedAttribute, AddedAttributes, EXCEPTION_KEYS, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind,
+    SpanStatus, TraceId, Value, ValueKind, message_in_body, message_without_body,
 };
 use std::borrow::Cow;
 use std::ops::Range;
@@ -146,7 +146,7 @@ impl<'a> RecordColumns<'a> {
             return Some(Cow::Borrowed(message));
         }
         match self.line(row) {
-            "" => MESSAGE_KEYS.iter().find_map(|key| self.string_attribute(row, key)),
+            "" => message_without_body(&|key| self.string_attribute(row, key), self.event_name(row)),
             body => message_in_body(self.body_kind(row), body),
         }
     }
@@ -158,8 +158,10 @@ impl<'a> RecordColumns<'a> {
             None => self.body().value_offsets().windows(2).any(|ends| ends[0] == ends[1]),
         };
         if self.body_kinds().is_some() && may_be_empty {
-            MESSAGE_KEYS.iter().for_each(|key| self.batch.attribute_columns(key).for_each(drop));
+            let keys = MESSAGE_KEYS.iter().chain(&EXCEPTION_KEYS);
+            keys.for_each(|key| self.batch.attribute_columns(key).for_each(drop));
             self.batch.rest();
+            self.event_names();
         }
     }
 

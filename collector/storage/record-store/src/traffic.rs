@@ -22,7 +22,7 @@ mod pairing;
 mod totals;
 mod weight;
 
-pub use calls::{Calls, Link, Relation, Share};
+pub use calls::{Calls, Link, Relation, Share, key_of, linked_keys};
 pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
 pub use classifier::{Classifier, Detail, Names};
 pub use courses::{Courses, Slot, nanos_of_step, step_of};

@@ -32,6 +32,7 @@ mod error;
 mod fold;
 #[doc(hidden)]
 pub mod fuzz;
+mod joined_shapes;
 mod letter_trigrams;
 pub mod limits;
 mod matcher;
@@ -56,6 +57,7 @@ pub use character::{CharacterKind, character_kind};
 pub use compose::{compose, part_kept_by_folding};
 pub use error::StoredError;
 pub use fold::fold;
+pub use joined_shapes::{JOINING_BYTES_PER_BYTE, JoinedShapes, join_shapes};
 pub use letter_trigrams::{LetterTrigrams, required_trigrams};
 pub use matcher::{Matcher, Needle};
 pub use name_index::{NameIndex, NameIndexBuilder, NameIndexError, NameMatch};

@@ -57,6 +57,24 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
             "set service.instance.id to a unique value for each replica: \
              OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
         ),
+        Problem::ForkedWorkers => (
+            format!(
+                "{count} Python processes report the same memory usage: forked workers report that of their master"
+            ),
+            "start the system metrics in each worker, as in gunicorn's post_fork hook, or use the container's metrics",
+        ),
+        Problem::CompositeSampler => (
+            format!("Python's composite sampler drops the attributes that a span starts with ({count} traces sampled)"),
+            "set OTEL_TRACES_SAMPLER=parentbased_traceidratio, or calls may lose their databases and peers",
+        ),
+        Problem::CoarseHistogram => (
+            format!("each bucket of {name} spans a factor of two or more, so its percentiles are far off"),
+            "some SDKs keep that scale after an interval with only zeros: do not record zeros, or use explicit buckets",
+        ),
+        Problem::NegativeConnections => (
+            format!("{name} is negative, so its values are wrong for every pool"),
+            "Node's pg instrumentation mixes up the pools of a process: use one pool, or sum the counts of all",
+        ),
         Problem::TooManyNames => (
             format!("too many distinct names, such as {name}; metrics count {count} under (other)"),
             "keep ids out of names",

@@ -104,7 +104,7 @@ fn span(trace_id: TraceId, record: &Record, warnings: &[String], dialect: Dialec
     if let Some(span) = record.span {
         shown["kind"] = span.kind.number().into();
         shown["endTimeUnixNano"] = start.saturating_add(span.duration_nanos.max(0)).to_string().into();
-        shown["status"] = json!({ "code": SpanStatus::ALL.iter().position(|status| *status == span.status) });
+        shown["status"] = json!({ "code": SpanStatus::ALL.iter().position(|status| *status == span.sent_status()) });
         if let Some(parent) = span.parent_span_id {
             shown["parentSpanId"] = parent.to_string().into();
         }

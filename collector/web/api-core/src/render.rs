@@ -102,6 +102,10 @@ pub struct SpanRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Vec<SpanEvent>>")]
     events: Option<AnyValue<'a>>,
+    /// Why the span counts as failed, if it was sent without a status. Searches call it `outrigger.failure`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", extend("enum" = ["status_code", "error_attribute", "exception"]))]
+    failure: Option<AnyValue<'a>>,
     /// The fields that pipes computed for this span.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     fields: BTreeMap<&'a str, AnyCell<'a>>,
@@ -147,6 +151,10 @@ pub struct SpanRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     trace_state: Option<AnyValue<'a>>,
+    /// Why a client or producer span is not counted as a call. Searches call it `outrigger.uncounted`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", extend("enum" = ["duplicate", "connect"]))]
+    uncounted: Option<AnyValue<'a>>,
 }
 
 /// The resource and the instrumentation scope that sent a record.
@@ -327,6 +335,7 @@ fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
         duration_nano: span.duration_nanos,
         ends_before_start: span.duration_nanos < 0,
         events: added(AddedAttribute::Events),
+        failure: added(AddedAttribute::Failure),
         fields: BTreeMap::new(),
         flags: record.flags,
         id: Text(record.position),
@@ -345,6 +354,7 @@ fn span_record<'a>(record: &'a Record, span: &Span) -> SpanRecord<'a> {
         time_unix_nano: Text(record.position.time.0),
         trace_id: record.trace_id.map(Text),
         trace_state: added(AddedAttribute::TraceState),
+        uncounted: added(AddedAttribute::Uncounted),
     }
 }
 

@@ -14,7 +14,10 @@ use service::json::Time;
 pub struct Findings<R = Value> {
     pub range: Range,
     pub compared_with: Range,
-    /// Failures and slowdowns, each attributed to the service where it originates.
+    /// Findings with one cause, joined: ongoing incidents first, then critical ones, then by their harm.
+    #[serde(default)]
+    pub incidents: Vec<Incident>,
+    /// Findings about spans and metrics, each at the service where it originates. They are in the order of their incidents.
     pub faults: Vec<Fault>,
     /// Messages of level warn or above that are new, or were far rarer before.
     pub patterns: Vec<NewPattern<R>>,
@@ -27,15 +30,53 @@ pub struct Findings<R = Value> {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Incident {
+    /// The `incident` of its findings, and the label `incident` of its alert.
+    pub id: String,
+    /// The suspect.
+    pub service: String,
+    /// Receivers are notified from `warning` upwards.
+    #[schemars(extend("enum" = ["info", "warning", "critical"]))]
+    pub severity: String,
+    /// The `title` of the finding that is nearest to the cause.
+    pub title: String,
+    /// The `id` of that finding.
+    pub finding: String,
+    pub since: Time,
+    /// Null while any of its findings continues.
+    pub until: Option<Time>,
+    /// Other services that suffer from it.
+    pub affects: Vec<Box<str>>,
+    /// It is tracked, and stays open until its recovery is seen or it is closed.
+    pub is_open: bool,
+}
+
+/// Names an incident.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct IncidentId {
+    pub id: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Fault {
     /// Identifies the fault by kind and location. The ID is stable across time ranges, and a recurrence has the same ID.
     pub id: String,
-    #[schemars(extend("enum" = ["failure", "delay"]))]
+    /// The id of its incident.
+    #[serde(default)]
+    pub incident: String,
+    /// The finding as one line of English.
+    #[serde(default)]
+    pub title: String,
+    #[schemars(extend("enum" = [
+        "failure", "delay", "refusals", "wait", "missing", "silence", "traffic", "backlog", "down", "cpu", "memory",
+    ]))]
     pub kind: String,
+    /// For a `backlog` this is the consumer group, and for a target that is `down` its job.
     pub service: String,
-    /// The dependency that the service calls, if that dependency has no span with more detail.
+    /// The dependency that the service calls, if that dependency has no span with more detail; or the queue that it reads.
     pub calls: Option<Callee>,
-    /// The caller, if the fault is about calls for which the service has no span. `operations`, `during`, `before` and `q`
+    /// The caller, if its calls get no response or take longer than the service's spans. `operations`, `during`, `before` and `q`
     /// then refer to the caller's spans.
     pub caller: Option<FaultCaller>,
     /// Why a proxy refused the requests; null if none did.
@@ -51,10 +92,17 @@ pub struct Fault {
     pub until: Option<Time>,
     /// The number of separate bursts; 1 if the fault had no pause.
     pub episodes: usize,
-    /// All such spans since the fault started.
+    /// All such spans in `counted`.
     pub during: FaultFigures,
-    /// All such spans before it, from the start of `compared_with`: the baseline.
+    /// The time of the fault, from the start of `compared_with` at the earliest.
+    pub counted: Option<Range>,
+    /// All such spans in `baseline`.
     pub before: FaultFigures,
+    /// A time before the fault.
+    pub baseline: Option<Range>,
+    /// The spans stand for different numbers of requests, so the share of affected spans is not a rate.
+    #[serde(default)]
+    pub is_sampled_unevenly: bool,
     /// The threshold for slow spans; null if the fault has only errors.
     pub slow_from_nano: Option<i64>,
     /// Other services that failed or slowed down as a result, nearest first.
@@ -62,7 +110,30 @@ pub struct Fault {
     /// A version of the service that appeared at most 15 minutes earlier.
     pub release: Option<Release>,
     pub shared: Vec<SharedAttribute>,
+    pub detail: Option<FaultDetail>,
     /// The query for the affected spans.
+    pub q: String,
+    /// The query for all such spans.
+    #[serde(default)]
+    pub q_all: String,
+}
+
+/// What traces or metrics say about a fault. Unused fields are empty or 0.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct FaultDetail {
+    /// `exception`, `status`: the fault is about these types or codes. `span`: the time is spent in this span. `callees`: the service
+    /// waits longer for all of these, whose own spans are as fast as before. `repeats`: a sampled request makes this call `value`
+    /// times. `missing_spans`, `missing_lines`: `value` is the share of sampled requests that still have the first of these. `wait`:
+    /// the median wait of sampled messages, in nanoseconds. `sent`: what was sent to a silent service. `metric`: the latest value.
+    #[schemars(extend("enum" = [
+        "exception", "status", "span", "callees", "repeats", "missing_spans", "missing_lines", "wait", "sent", "metric",
+    ]))]
+    pub kind: String,
+    pub names: Vec<Box<str>>,
+    pub value: f64,
+    /// The same figure before the fault.
+    pub before: f64,
+    /// The query behind `value`: PromQL for `metric`, and otherwise a search for spans.
     pub q: String,
 }
 
@@ -92,6 +163,10 @@ pub struct FaultValue {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct FaultFigures {
     pub spans: u64,
+    /// Spans that `q` finds.
+    #[serde(default)]
+    pub affected: u64,
+    /// Of a fault about an exception, only its failures count.
     pub errors: u64,
     /// Spans that took at least `slow_from_nano`.
     pub slow: u64,
@@ -101,6 +176,11 @@ pub struct FaultFigures {
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct NewPattern<R = Value> {
+    #[serde(default)]
+    pub id: String,
+    /// The id of its incident.
+    #[serde(default)]
+    pub incident: String,
     pub service: String,
     /// With `<_>` for the parts that can vary.
     pub pattern: String,
@@ -109,9 +189,12 @@ pub struct NewPattern<R = Value> {
     pub since: Time,
     /// The time of its last record; null while it continues.
     pub until: Option<Time>,
+    /// Records in `counted`.
     pub records: u64,
-    /// Earlier records, from the start of `compared_with`.
+    pub counted: Option<Range>,
+    /// Records in `baseline`.
     pub before: u64,
+    pub baseline: Option<Range>,
     pub shared: Vec<SharedAttribute>,
     /// The newest record.
     pub record: Option<R>,

@@ -39,6 +39,10 @@ pub enum Problem {
     StatusBeforeFailure,
     FailedCountsAll,
     TwoWriters,
+    ForkedWorkers,
+    CompositeSampler,
+    CoarseHistogram,
+    NegativeConnections,
     TooManyNames,
     SeriesLimit,
 }

@@ -29,6 +29,16 @@ pub struct Pattern<'a, R = Value> {
     pub pattern: Cow<'a, str>,
     /// The record of that message.
     pub record: Option<R>,
+    /// How many shapes the pattern joins.
+    pub shape_count: usize,
+    /// The 20 most frequent of those shapes; empty if there is only one.
+    pub shapes: Vec<Shape<'a>>,
     /// The count in each bucket.
     pub trend: Cow<'a, [u64]>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Shape<'a> {
+    pub count: u64,
+    pub shape: Cow<'a, str>,
 }

@@ -1,6 +1,7 @@
-//! `GET /api/v1/findings`: what is wrong, where, and since when, without a query.
+//! `GET /api/v1/findings`: what is wrong, where, and since when, without a query. Also closes incidents.
 
 use crate::limits::FINDINGS_DEFAULT;
+use alerts::RuleRegistry;
 use api_core::access::Access;
 use api_core::json::range_of;
 use api_core::limits::FINDINGS_MAX;
@@ -11,19 +12,22 @@ use api_core::render::{AnyRecord, LogRecord};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::findings::{
-    Callee, Fault, FaultCaller, FaultFigures, FaultValue, Findings, NewPattern, Release, SharedAttribute,
+    Callee, Fault, FaultCaller, FaultDetail, FaultFigures, FaultValue, Findings, Incident, IncidentId, NewPattern,
+    Release, SharedAttribute,
 };
 use api_types::services::NodeKindName;
+use axum::Json;
 use axum::extract::FromRef;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use incident::IncidentFile;
-use insights::{FindingsRequest, SharedValue};
+use insights::{FindingsRequest, FindingsSources, SharedValue, TrackedIncident};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use service::ApiError;
 use service::json::Time;
 use service::openapi::{Example, Operation};
+use service::telemetry::AUDIT_TARGET;
+use service::{ApiError, Scope};
 use std::sync::Arc;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -45,60 +49,93 @@ pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
     Option<Arc<IncidentFile>>: FromRef<S>,
+    Arc<RuleRegistry>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/findings", "Problems detected in a time range")
         .named("analysis", "list_findings")
         .description(
             "The range is compared with an equally long period before it, of at least an hour. Each finding has \
-             counts and a query `q` for its records. Problems that also occur in the baseline are not reported. \
-             `faults` come from spans, `patterns` from log records, `releases` from both.",
+             counts and a query `q` for its records. An incident that was opened stays until its recovery is seen. \
+             `faults` come from spans and metrics, `patterns` from log records, `releases` from both.",
         )
-        .json::<Findings<LogRecord<'_>>>(200, "The findings, earliest first; ongoing faults come before the others.")
+        .json::<Findings<LogRecord<'_>>>(200, "The findings, the most harmful first.")
         .examples(&[EXAMPLE]);
     routes.add(operation.query::<FindingsParams>().errors(&[400, 503]), by_get);
+
+    let operation = Operation::post("/api/v1/findings/close", "Closes an open incident")
+        .named("analysis", "close_incident")
+        .description(
+            "Use this when a change is intended, such as a service that was shut down. Receivers get its resolution.",
+        )
+        .body::<IncidentId>()
+        .json::<IncidentId>(200, "The incident is closed.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), close);
+}
+
+async fn close(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleRegistry>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<IncidentId>, ApiError> {
+    let IncidentId { id } = state.read_change((&access, Scope::Alerts), request, "an incident id").await?;
+    let now = state.clock.now();
+    let id = state.change_on_disk(&access, move |tenant| book.incidents.dismiss(tenant, &id, now).map(|()| id)).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "incident closed");
+    Ok(Json(IncidentId { id }))
 }
 
 async fn by_get(
     State(state): State<QueryState>,
     State(file): State<Option<Arc<IncidentFile>>>,
+    State(book): State<Arc<RuleRegistry>>,
     access: Access,
     params: Params<FindingsParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, file.as_deref(), params)).await
+    let known = Known { file, tracked: book.incidents.of(access.tenant()) };
+    state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, &known, params)).await
 }
 
-fn find(
-    ctx: &QueryContext<'_>,
-    file: Option<&IncidentFile>,
-    params: FindingsParams,
-) -> Result<BufferedResponse, ApiError> {
+/// The findings that were made earlier.
+pub(crate) struct Known {
+    /// If an incident file is open, only its findings count.
+    pub(crate) file: Option<Arc<IncidentFile>>,
+    pub(crate) tracked: Vec<TrackedIncident>,
+}
+
+fn find(ctx: &QueryContext<'_>, known: &Known, params: FindingsParams) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
     let present = state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=FINDINGS_MAX, FINDINGS_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;
-    answer(ctx, file, range, limit, is_explained)
+    answer(ctx, known, range, limit, is_explained)
 }
 
-/// Returns the findings of a range: those stored in `file` if one is open, or else those of the stores.
+/// Returns the findings of a range: those of the open file, or else those of the stores.
 pub(crate) fn answer(
     ctx: &QueryContext<'_>,
-    file: Option<&IncidentFile>,
+    known: &Known,
     range: TimeRange,
     limit: usize,
     is_explained: bool,
 ) -> Result<BufferedResponse, ApiError> {
     let state = &ctx.state;
-    if let Some(file) = file {
+    if let Some(file) = &known.file {
         return ctx.json(&file.findings_in(range, limit));
     }
     ctx.is_about(range);
     let request = FindingsRequest { range, limit };
     let [logs, spans] = [&state.logs, &state.spans].map(|of| of.store.snapshot_of(ctx.tenant));
-    let answer = insights::findings(&logs, &spans, &request, ctx.guard)?;
+    let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
+    let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
+    let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::of(&logs, &spans) };
+    let answer = insights::findings(sources, &request, ctx.guard)?;
     ctx.json(&Findings {
         range: range_of(range),
         compared_with: range_of(TimeRange { start: answer.compared_from, end: range.start }),
+        incidents: answer.incidents.iter().map(|one| incident(one, &known.tracked)).collect(),
         faults: answer.faults.iter().map(fault).collect(),
         patterns: answer.patterns.iter().map(pattern).collect(),
         releases: answer.releases.iter().map(release).collect(),
@@ -107,9 +144,25 @@ pub(crate) fn answer(
     })
 }
 
+fn incident(incident: &insights::Incident, tracked: &[TrackedIncident]) -> Incident {
+    Incident {
+        id: incident.id.clone(),
+        service: incident.service.to_string(),
+        severity: incident.severity.name().to_owned(),
+        title: incident.title.clone(),
+        finding: incident.finding.clone(),
+        since: Time::of(incident.since),
+        until: incident.until.map(Time::of),
+        affects: incident.affects.clone(),
+        is_open: tracked.iter().any(|known| known.id == incident.id && known.closed.is_none()),
+    }
+}
+
 fn fault(fault: &insights::Fault) -> Fault {
     Fault {
-        id: fault.id(),
+        id: fault.id.clone(),
+        incident: fault.incident.clone(),
+        title: fault.headline(),
         kind: fault.kind.name().to_owned(),
         service: fault.service.to_string(),
         calls: fault
@@ -131,18 +184,30 @@ fn fault(fault: &insights::Fault) -> Fault {
         until: fault.until.map(Time::of),
         episodes: fault.episodes,
         during: figures(&fault.during),
+        counted: Some(range_of(fault.counted)),
         before: figures(&fault.before),
+        baseline: Some(range_of(fault.baseline)),
+        is_sampled_unevenly: fault.is_sampled_unevenly,
         slow_from_nano: fault.slow_nanos,
         passed_on_by: fault.passed_on_by.to_vec(),
         release: fault.release.as_ref().map(release),
         shared: fault.shared.iter().map(shared).collect(),
-        q: fault.query.to_string(),
+        detail: fault.detail.as_ref().map(|detail| FaultDetail {
+            kind: detail.kind.name().to_owned(),
+            names: detail.names.clone(),
+            value: detail.value,
+            before: detail.before,
+            q: detail.query.clone(),
+        }),
+        q: fault.query.clone(),
+        q_all: fault.all_query.clone(),
     }
 }
 
 fn figures(of: &insights::FaultFigures) -> FaultFigures {
     FaultFigures {
         spans: of.figures.requests,
+        affected: of.affected,
         errors: of.figures.errors,
         slow: of.slow,
         p50_nano: of.figures.p50_nanos,
@@ -152,13 +217,17 @@ fn figures(of: &insights::FaultFigures) -> FaultFigures {
 
 fn pattern(pattern: &insights::NewPattern) -> NewPattern<AnyRecord<'_>> {
     NewPattern {
+        id: pattern.id.clone(),
+        incident: pattern.incident.clone(),
         service: pattern.service.to_string(),
         pattern: pattern.pattern.to_string(),
         message: pattern.message.to_string(),
         since: Time::of(pattern.since),
         until: pattern.until.map(Time::of),
         records: pattern.records,
+        counted: Some(range_of(pattern.counted)),
         before: pattern.before,
+        baseline: Some(range_of(pattern.baseline)),
         shared: pattern.shared.iter().map(shared).collect(),
         record: pattern.record.as_ref().map(render::record),
         q: pattern.query.to_string(),

@@ -21,6 +21,7 @@ pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
     Option<Arc<IncidentFile>>: FromRef<S>,
+    Arc<alerts::RuleRegistry>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/incident/file", "Saves a time range as an incident file")
         .named("analysis", "export_incident")
@@ -49,11 +50,13 @@ async fn describe(
 async fn save(
     State(state): State<QueryState>,
     State(file): State<Option<Arc<IncidentFile>>>,
+    State(book): State<Arc<alerts::RuleRegistry>>,
     access: Access,
     params: Params<SaveParams>,
 ) -> Result<BufferedResponse, ApiError> {
+    let known = findings::Known { file, tracked: book.incidents.of(access.tenant()) };
     let work = move |ctx: &QueryContext<'_>, params| {
-        incident::save(ctx, params, &|range| findings::answer(ctx, file.as_deref(), range, FINDINGS_MAX, false))
+        incident::save(ctx, params, &|range| findings::answer(ctx, &known, range, FINDINGS_MAX, false))
     };
     state.run_query(&access, "incident file", given(params)?, work).await
 }

@@ -6,7 +6,7 @@ use crate::output::too_large;
 use crate::read::IncidentFile;
 use api_core::response::BufferedResponse;
 use api_types::completeness::MISSING;
-use api_types::findings::{Findings, NewPattern};
+use api_types::findings::{Findings, Incident, NewPattern};
 use codecs::mask::MARKER;
 use model::{MESSAGE_KEYS, TimeRange};
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use service::ApiError;
 use service::json::Time;
 
 /// These hold times and fixed words, never telemetry.
-const OWN_KEYS: [&str; 7] = ["start", "end", "since", "until", "time", "kind", "refusal"];
+const OWN_KEYS: [&str; 8] = ["start", "end", "since", "until", "time", "kind", "refusal", "severity"];
 
 /// The same for the record of a pattern.
 const RECORD_KEYS: [&str; 7] = ["id", "sequence", "time", "time_unix_nano", "observed_time", "trace_id", "span_id"];
@@ -32,6 +32,42 @@ pub(crate) fn parse(response: BufferedResponse) -> Result<Findings, ApiError> {
         Some(reason) => Err(too_large(reason)),
         None => Ok(found),
     }
+}
+
+/// Findings that were saved before there were incidents get one each.
+pub(crate) fn upgraded(mut found: Findings) -> Findings {
+    let incident = |id: &String, service: &String, title: String, since, until| {
+        let (severity, affects) = ("warning".to_owned(), Vec::new());
+        Incident {
+            id: id.clone(),
+            finding: id.clone(),
+            service: service.clone(),
+            severity,
+            title,
+            since,
+            until,
+            affects,
+            is_open: false,
+        }
+    };
+    for fault in found.faults.iter_mut().filter(|fault| fault.incident.is_empty()) {
+        for figures in
+            [&mut fault.during, &mut fault.before].into_iter().chain(fault.only.as_mut().map(|only| &mut only.others))
+        {
+            figures.affected = if fault.kind == "delay" { figures.slow } else { figures.errors };
+        }
+        (fault.incident, fault.title) = (fault.id.clone(), format!("{}: {}", fault.service, fault.kind));
+        fault.q_all = query_of_service(&fault.service);
+        let own = incident(&fault.id, &fault.service, fault.title.clone(), fault.since, fault.until);
+        found.incidents.push(Incident { affects: fault.passed_on_by.clone(), ..own });
+    }
+    for (number, pattern) in found.patterns.iter_mut().filter(|pattern| pattern.incident.is_empty()).enumerate() {
+        pattern.id = format!("message:{}:{number}", pattern.service);
+        pattern.incident.clone_from(&pattern.id);
+        let title = format!("{}: {}", pattern.service, pattern.message);
+        found.incidents.push(incident(&pattern.id, &pattern.service, title, pattern.since, pattern.until));
+    }
+    found
 }
 
 pub(crate) fn collect_values(found: &Findings, masker: &mut Masker) {
@@ -54,13 +90,33 @@ pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
         if let Some(only) = &mut fault.only {
             if masker.is_secret(&only.field) || masker.text(&only.value) != only.value {
                 fault.q = query_of_service(&fault.service) + if fault.kind == "delay" { "" } else { WARNINGS };
+                fault.q_all = query_of_service(&fault.service);
+                fault.title = fault.title.replace(&only.value, MARKER);
+                let id = fault.id.replace(&only.value, MARKER);
+                found
+                    .incidents
+                    .iter_mut()
+                    .filter(|one| one.finding == fault.id)
+                    .for_each(|one| (one.finding, one.title) = (id.clone(), fault.title.clone()));
+                fault.id = id;
             }
             mask_attribute(&only.field, &mut only.value);
         }
         fault.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
+        // A log line is cut off there, and a piece of a secret is not recognised.
+        if let Some(lines) = fault.detail.as_mut().filter(|detail| detail.kind == "missing_lines") {
+            (lines.names, fault.title) = (vec![MARKER.into()], format!("{}: requests lack a log line", fault.service));
+            found
+                .incidents
+                .iter_mut()
+                .filter(|one| one.finding == fault.id)
+                .for_each(|one| one.title.clone_from(&fault.title));
+        }
     }
     for pattern in &mut found.patterns {
         mask_pattern(pattern, masker);
+        let title = format!("{}: {}", pattern.service, pattern.message.lines().next().unwrap_or(""));
+        found.incidents.iter_mut().filter(|one| one.finding == pattern.id).for_each(|one| one.title.clone_from(&title));
         pattern.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
     }
     let mut stored = json!(found);
@@ -85,7 +141,12 @@ fn mask_strings(value: &mut Value, masker: &Masker) {
 fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
     let message_of =
         |record: &Value| Some(&record["message"]).filter(|text| text.is_string()).unwrap_or(&record["body"]).clone();
-    let Some(original) = finding.record.take() else { return };
+    // The records of an open incident may have expired or been deleted.
+    let Some(original) = finding.record.take() else {
+        (finding.pattern, finding.message) = (MARKER.to_owned(), MARKER.to_owned());
+        finding.q = query_of_service(&finding.service) + WARNINGS;
+        return;
+    };
     let before = message_of(&original);
     let mut record: serde_json::Map<_, _> =
         serde_json::from_str(&masker.text(&original.to_string())).unwrap_or_default();
@@ -114,6 +175,8 @@ impl IncidentFile {
             since.timestamp() < range.end && until.map_or(self.end, Time::timestamp) >= range.start
         };
         let mut found = self.findings.clone();
+        found.incidents.retain(|incident| overlaps(incident.since, incident.until));
+        found.incidents.iter_mut().for_each(|incident| incident.is_open = false);
         found.faults.retain(|fault| overlaps(fault.since, fault.until));
         found.patterns.retain(|pattern| overlaps(pattern.since, pattern.until));
         found.releases.retain(|release| overlaps(release.time, Some(release.time)));

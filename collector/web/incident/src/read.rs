@@ -52,7 +52,7 @@ pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -
         memory_bytes += archive::charge(bytes.len());
         match member {
             Member::Summary => break json(&bytes)?,
-            Member::Findings if findings.is_none() => findings = Some(json(&bytes)?),
+            Member::Findings if findings.is_none() => findings = Some(crate::findings::upgraded(json(&bytes)?)),
             Member::Findings | Member::Version => return Err(IncidentError::damaged("duplicate archive member")),
             Member::Logs | Member::Spans | Member::Metrics | Member::Deltas => {
                 let validated = validate(member, &bytes).map_err(IncidentError::damaged)?;

@@ -80,6 +80,7 @@ fn involves(fault: &Fault, service: &str) -> bool {
 
 fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
     let mut shown = json!({
+        "title": fault.title, "incident": fault.incident, "detail": fault.detail,
         "kind": fault.kind, "service": fault.service, "calls": fault.calls, "caller": fault.caller,
         "refusal": fault.refusal, "only": fault.only, "operations": fault.operations, "since": fault.since,
         "until": fault.until, "during": fault.during, "before": fault.before, "slow_from_nano": fault.slow_from_nano,
@@ -98,8 +99,16 @@ fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
 
 fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
     let range = time_of(call, fault.since, fault.until);
+    if let Some(metric) = fault.detail.as_ref().filter(|detail| detail.kind == "metric") {
+        let before = TimeRange { start: range.start.saturating_sub(LEAD), ..range };
+        return report.suggest(
+            format!("faults[{index}]: its metric"),
+            "metrics",
+            within(before, json!({ "query": metric.q })),
+        );
+    }
     // Calls without a server span mean that the service was down; its traces cannot say why.
-    if fault.caller.is_some() {
+    if (fault.caller.is_some() && fault.kind == "failure") || fault.kind == "silence" {
         let job = Value::from(format!("(.+/)?{}", regex::escape(&fault.service)));
         let query = format!(
             "{{__name__=~\".*(restarts|memory_(usage|limit|working_set|used)|resident_memory).*\", job=~{job}}}"

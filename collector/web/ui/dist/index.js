@@ -1,1 +1,1 @@
-import{Ot as e,_t as t,er as n,mt as r,on as i,st as a,wn as o}from"./shared.js";r(),o(),e(),t(),n(i(a,{}),document.body);
+import{In as e,Lt as t,St as n,an as r,fr as i,ft as a,yt as o}from"./shared.js";o(),e(),t(),n(),i(r(a,{}),document.body);

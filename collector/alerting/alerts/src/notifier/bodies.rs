@@ -19,8 +19,9 @@ pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url
             "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::of_unix_ms(last_ms),
         });
         // Alertmanager refuses an alert whose address is not a URL.
-        if external_url.starts_with("http://") || external_url.starts_with("https://") {
-            posted["generatorURL"] = alert.url(external_url).into();
+        let url = alert.url(external_url);
+        if url.starts_with("http://") || url.starts_with("https://") {
+            posted["generatorURL"] = url.into();
         }
         posted
     };

@@ -36,6 +36,9 @@ pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRe
         ..decoder.batch
     };
     crate::proxies::recognise(signal, &mut batch);
+    if signal == Signal::Spans {
+        crate::span_marks::mark(&mut batch);
+    }
     Ok(batch)
 }
 

@@ -63,6 +63,8 @@ impl<'a> Validator<'a> {
                 _ => {}
             }
         }
+        // The marks of `span_marks` are short, so the charge of one attribute covers both.
+        findings.added_attributes += u32::from(findings.attributes > 0 || added.has(AddedAttribute::Events));
         for attribute in added.iter() {
             findings.added_attributes += 1;
             findings.new_key_bytes += self.remember_key(attribute.key().as_bytes(), &mut findings.weight);
@@ -199,6 +201,8 @@ impl<'a> Decoder<'a> {
                 AddedAttribute::Links => sent_list(&mut span.links),
                 AddedAttribute::DroppedEvents => sent_count(span.dropped_events),
                 AddedAttribute::DroppedLinks => sent_count(span.dropped_links),
+                // `span_marks` adds these when all spans are decoded.
+                AddedAttribute::Failure | AddedAttribute::Uncounted => None,
             };
             if let Some(value) = value {
                 self.attributes.push_value(attribute.key().as_bytes(), &value);

@@ -25,18 +25,20 @@ proptest! {
         let mut found = matching(&dataset, &filter);
         found.retain(|record| range.contains(record.position.time));
         prop_assert_eq!(result.matched, found.len() as u64);
-        // By shape: the newest record first.
-        let mut want: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
+        found.retain(|record| record.body != Value::Empty || !record.message().is_empty());
         let mut splitter = Splitter::new();
-        for record in found.iter().filter(|record| record.body != Value::Empty || record.own_message().is_some()) {
-            let shape = shape_of(&mut splitter, &record.message()).to_owned();
-            want.entry(shape).or_default().push(record);
-        }
+        let shapes: Vec<String> = found.iter().map(|record| shape_of(&mut splitter, &record.message()).to_owned()).collect();
+        let mut distinct: Vec<&str> = shapes.iter().map(String::as_str).collect();
+        distinct.sort_by_key(|shape| (std::cmp::Reverse(shapes.iter().filter(|other| other == shape).count()), *shape));
+        distinct.dedup();
+        let want = text_index::join_shapes(&distinct);
+        let group_of = |shape: &str| want.iter().position(|one| one.shapes.iter().any(|index| distinct[*index] == shape));
         prop_assert_eq!(result.patterns.len(), want.len().min(count));
         prop_assert_eq!(result.has_more, want.len() > count);
         for pattern in &result.patterns {
-            let shape = shape_of(&mut splitter, &pattern.example).to_owned();
-            let records = &want[&shape];
+            let group = group_of(shape_of(&mut splitter, &pattern.example));
+            // The newest record first.
+            let records: Vec<&Record> = found.iter().zip(&shapes).filter(|(_, shape)| group_of(shape) == group).map(|(one, _)| one).collect();
             prop_assert_eq!(pattern.count, records.len() as u64);
             prop_assert_eq!(exact(pattern.record.as_ref().unwrap()), exact(records[0]));
             let mut trend: BTreeMap<i64, u64> = BTreeMap::new();

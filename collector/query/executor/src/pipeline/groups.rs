@@ -171,7 +171,7 @@ impl Groups {
         match self {
             Groups::Stats(stats) => stats.finish(wanted, guard, held),
             Groups::Top(top) => top.finish(guard, held),
-            Groups::Patterns(patterns) => patterns.finish(held),
+            Groups::Patterns(patterns) => patterns.finish(guard, held),
         }
     }
 }

@@ -1,11 +1,12 @@
-//! `| patterns 20`: the shapes of the messages, with their counts and the newest message of each.
+//! `| patterns 20`: the patterns of the messages, with their counts and the newest message of each.
 //!
-//! What varies in a shape (see `text-index`) is shown as `<_>`. A message that cannot be split is its own pattern; a record
+//! A pattern joins shapes (see `text-index`), and what varies in it is shown as `<_>`. A message that cannot be split is its own pattern; a record
 //! with neither a body nor a message has none.
 
 use super::cell::Cell;
 use super::view::{Made as MadeField, Row, View};
 use crate::limits::ENTRY_BYTES;
+use crate::patterns::groups_of;
 use crate::scan::Held;
 use filter::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Value};
@@ -91,12 +92,25 @@ impl Patterns {
         Ok(())
     }
 
-    pub(crate) fn finish(mut self, held: &mut Held<'_>) -> Result<super::Made, Stop> {
-        let mut shapes: Vec<(Box<str>, usize)> = self.places.into_iter().collect();
+    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
         let found = &mut self.found;
-        shapes.sort_unstable_by(|left, right| {
-            found[right.1].count.cmp(&found[left.1].count).then_with(|| left.0.cmp(&right.0))
+        let sort = |shapes: &mut [(Box<str>, usize)], found: &[Pattern]| {
+            shapes.sort_unstable_by(|left, right| {
+                found[right.1].count.cmp(&found[left.1].count).then_with(|| left.0.cmp(&right.0))
+            });
+        };
+        let mut shapes: Vec<(Box<str>, usize)> = self.places.into_iter().collect();
+        sort(&mut shapes, found);
+        let groups = groups_of(&shapes.iter().map(|(shape, _)| &**shape).collect::<Vec<_>>(), guard);
+        // The shape with the newest message stands for its pattern.
+        let joined = groups.into_iter().filter_map(|group| {
+            let places = || group.shapes.iter().map(|index| shapes[*index].1);
+            let newest = places().max_by_key(|place| found[*place].newest)?;
+            found[newest].count = places().map(|place| found[place].count).sum();
+            Some((group.pattern.into(), newest))
         });
+        let mut shapes: Vec<(Box<str>, usize)> = joined.collect();
+        sort(&mut shapes, found);
         shapes.truncate(self.count);
         held.give_back(found.len() as u64 * ENTRY_BYTES);
         held.take((shapes.len() * (size_of::<Row>() + 3 * size_of::<MadeField>())) as u64)?;

@@ -18,13 +18,13 @@ const WIDTHS: [i128; 18] =
 const WHOLE: i128 = 1_000;
 
 /// The log-likelihood ratio that an episode needs over chance. There are some 7,000 stretches to choose from; chance
-/// alone reaches this about once in a thousand queries.
-const LIKELIER: f64 = 12.0;
+/// alone reaches this about once in a thousand series.
+pub(super) const LIKELIER: f64 = 12.0;
 /// The threshold for a stretch that another episode has already named. With only one stretch to test, less evidence is
 /// as reliable.
-const LIKELIER_CONFIRMING: f64 = 4.0;
+pub(super) const LIKELIER_CONFIRMING: f64 = 4.0;
 /// Fewer bad events are not an episode, whatever their share.
-const BAD_MIN: u64 = 3;
+pub(super) const BAD_MIN: u64 = 3;
 /// The share of bad events within an episode is at least this many times that outside.
 const TIMES_MORE: f64 = 3.0;
 /// A cell next to an episode belongs to it when its share is this many times that outside: the first and the last
@@ -73,6 +73,16 @@ impl Grid {
         let day = 24 * 3_600 * SECOND;
         let width = width.unwrap_or_else(|| (least + day - 1) / day * day);
         Grid { start: (start + width - 1).div_euclid(width) * width, width, end }
+    }
+
+    /// The cell in which the examined time ends.
+    pub(super) fn last_cell(&self) -> usize {
+        usize::try_from((self.end - 1 - self.start).div_euclid(self.width)).unwrap_or(0).min(CELLS - 1)
+    }
+
+    /// The end of the examined time.
+    pub(super) fn end(&self) -> Timestamp {
+        i64::try_from(self.end).map_or(Timestamp::MAX, Timestamp)
     }
 
     /// The width of a cell in nanoseconds.
@@ -141,10 +151,11 @@ impl Episode {
 }
 
 /// The episodes that reach into the range, which begins with cell `range_from`, the earliest first. One that was
-/// already going on in the first cell is left out, because its start is unknown.
-pub(super) fn episodes(cells: &[Cell], range_from: usize) -> Vec<Episode> {
+/// already going on in the first cell is left out, because its start is unknown. `least` is the
+/// log-likelihood ratio that each needs.
+pub(super) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Episode> {
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
-    let (mut found, calm) = taken_out(cells);
+    let (mut found, calm) = taken_out(cells, least);
     found.sort_by_key(|episode| episode.from);
     // One that got worse, or better, is still one.
     found.dedup_by(|next, known| {
@@ -188,6 +199,50 @@ pub(super) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, l
         .then(|| Episode { likelier: likelier.min(RISE_LIKELIER_MAX) * times.ln(), ..found })
 }
 
+/// The clearest stretch of the range in which at least `share_min` is bad, with the counts of the calm cells before it.
+///
+/// This is for shares that are high already, where good events are evidence too. A stretch like several earlier ones is usual.
+pub(super) fn shift(mut cells: Vec<Cell>, range_from: usize, share_min: f64, least: f64) -> Option<(Episode, Cell)> {
+    let begins = cells.iter().position(|cell| cell.all > 0)?;
+    let mut of_range: Option<Episode> = None;
+    let mut earlier = 0;
+    for _ in 0..EPISODES_MAX {
+        let found = clearest_shift(&cells, share_min).filter(|found| found.likelier >= least);
+        let Some(found) = found else { break };
+        cells[found.from..found.until].fill(Cell::default());
+        match &mut of_range {
+            _ if found.until <= range_from || found.from <= begins => earlier += 1,
+            // The latest one matters most.
+            Some(known) if known.from > found.from => {}
+            _ => of_range = Some(found),
+        }
+    }
+    let found = of_range.filter(|_| earlier < 2)?;
+    Some((found, sum(&cells[..found.from]))).filter(|(_, before)| before.all >= BAD_MIN)
+}
+
+/// Alternates between the best stretch for two shares, and the shares of that stretch.
+fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
+    let total = Some(sum(cells)).filter(|total| total.bad >= BAD_MIN)?;
+    let mut found = greatest_excess(cells, total.share().max(share_min * 0.9))?;
+    for _ in 0..3 {
+        let [high, low] = [found.within, total.without(found.within)].map(Cell::smoothed_share);
+        let (of_bad, of_good) = ((high / low).ln(), ((1.0 - low) / (1.0 - high)).ln());
+        let border = Some(of_good / (of_bad + of_good)).filter(|_| high > low)?;
+        found = greatest_excess(cells, border.max(share_min * 0.9))?;
+    }
+    let likelier = shifted(found.within, total.without(found.within));
+    (found.within.bad >= BAD_MIN && found.within.share() >= share_min).then_some(Episode { likelier, ..found })
+}
+
+/// The binomial log-likelihood ratio of a higher share inside than outside; 0 if it is not higher.
+pub(super) fn shifted(within: Cell, without: Cell) -> f64 {
+    if without.all == 0 || within.share() <= without.share() {
+        return 0.0;
+    }
+    log_ratio(within, without) + log_ratio(within.inverted(), without.inverted())
+}
+
 /// The stretch with the most bad events beyond a share (Kadane's algorithm).
 fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
     let (mut best, mut from, mut excess) = (None, 0, 0.0);
@@ -205,24 +260,22 @@ fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
 
 /// The counts outside all episodes.
 pub(super) fn calm_of(cells: &[Cell]) -> Cell {
-    sum(&taken_out(cells).1)
+    sum(&taken_out(cells, LIKELIER).1)
 }
 
 /// Whether the spans of one value went clearly worse than others. Most of them may be bad, so the good ones are evidence
 /// too.
 pub(super) fn is_apart(own: Cell, others: Cell) -> bool {
-    let good = |cell: Cell| Cell { all: cell.all, bad: cell.all - cell.bad };
-    let of_bad = likelier(own, others);
-    of_bad > 0.0 && of_bad + log_ratio(good(own), good(others)) >= LIKELIER_APART
+    likelier(own, others) > 0.0 && shifted(own, others) >= LIKELIER_APART
 }
 
 /// All episodes in no order, and the cells without them: the calm times.
-fn taken_out(cells: &[Cell]) -> (Vec<Episode>, Vec<Cell>) {
+fn taken_out(cells: &[Cell], least: f64) -> (Vec<Episode>, Vec<Cell>) {
     let mut rest = cells.to_vec();
     let mut found = Vec::new();
-    while let Some(mut episode) = strongest(&rest).filter(|_| found.len() < TAKEN_MAX) {
+    while let Some(mut episode) = strongest(&rest, least).filter(|_| found.len() < TAKEN_MAX) {
         // Two episodes with a calm time between them look like one when there is nothing bad outside.
-        while let Some(part) = strongest(&rest[episode.from..episode.until]) {
+        while let Some(part) = strongest(&rest[episode.from..episode.until], least.max(LIKELIER)) {
             episode = Episode { from: episode.from + part.from, until: episode.from + part.until, ..part };
         }
         // The rest is compared with calm times only.
@@ -232,7 +285,7 @@ fn taken_out(cells: &[Cell]) -> (Vec<Episode>, Vec<Cell>) {
     (found, rest)
 }
 
-fn strongest(cells: &[Cell]) -> Option<Episode> {
+fn strongest(cells: &[Cell], least: f64) -> Option<Episode> {
     let total = sum(cells);
     // Counts are far below 2^53.
     let (all_bad, share) = (total.bad as f64, total.share());
@@ -248,11 +301,11 @@ fn strongest(cells: &[Cell]) -> Option<Episode> {
             // Pearson's chi-squared is never below the likelihood ratio, and rules out most stretches without a logarithm.
             let expected = within.all as f64 * share;
             let excess = within.bad as f64 - expected;
-            if excess * excess * all_bad < (LIKELIER - 1.0) * expected * (all_bad - expected) {
+            if excess * excess * all_bad < (least - 1.0) * expected * (all_bad - expected) {
                 continue;
             }
             let likelier = likelier(within, total.without(within));
-            if likelier >= LIKELIER && best.is_none_or(|best| likelier > best.likelier) {
+            if likelier >= least && best.is_none_or(|best| likelier > best.likelier) {
                 best = Some(Episode { from, until, within, likelier });
             }
         }
@@ -285,7 +338,7 @@ pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, 
         others[during.clone()].fill(Cell::default());
         is_enough(within, sum(&others))
     };
-    is_clear_of(cells.to_vec()) || is_clear_of(taken_out(cells).1)
+    is_clear_of(cells.to_vec()) || is_clear_of(taken_out(cells, LIKELIER).1)
 }
 
 /// The [`log_ratio`] if the share inside is far higher than outside, and else 0.
@@ -306,7 +359,7 @@ fn log_ratio(within: Cell, without: Cell) -> f64 {
     part(within) + part(without)
 }
 
-fn sum(cells: &[Cell]) -> Cell {
+pub(super) fn sum(cells: &[Cell]) -> Cell {
     cells.iter().fold(Cell::default(), |sum, cell| sum.and(*cell))
 }
 
@@ -319,9 +372,30 @@ impl Cell {
         Cell { all: self.all.saturating_sub(part.all), bad: self.bad.saturating_sub(part.bad) }
     }
 
-    fn share(self) -> f64 {
+    /// The same events, with the good ones as the bad ones.
+    pub(super) fn inverted(self) -> Cell {
+        Cell { all: self.all, bad: self.all.saturating_sub(self.bad) }
+    }
+
+    /// The counts where every `events` events are one observation.
+    pub(super) fn divided_by(self, events: f64) -> Cell {
+        Cell { all: whole(self.all as f64 / events), bad: whole(self.bad as f64 / events) }
+    }
+
+    /// A share that is never 0 or 1.
+    pub(super) fn smoothed_share(self) -> f64 {
+        (self.bad as f64 + 0.5) / (self.all as f64 + 1.0)
+    }
+
+    pub(super) fn share(self) -> f64 {
         if self.all == 0 { 0.0 } else { self.bad as f64 / self.all as f64 }
     }
+}
+
+/// The nearest whole number that is not negative.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
+pub(super) fn whole(number: f64) -> u64 {
+    number.round() as u64
 }
 
 #[cfg(test)]

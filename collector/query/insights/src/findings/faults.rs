@@ -1,272 +1,83 @@
 //! Finds work that fails or is slow, at its origin.
 //!
-//! First every operation is compared with its own calm times. For those with an episode some traces are read, and each
-//! is followed down to the span that failed, or took the time, by itself. The work found there is then counted exactly.
+//! For each [`Candidate`] some traces are followed down to the span that failed, or took the time, by itself. The work found there
+//! is then counted exactly. Evidence is counted in traces: the twelve slow queries of one request are one observation.
 //!
 //! A rise of bad spans that is too small to be a fault is followed in the same way. It is reported only if it belongs to one
 //! value of an attribute: see [`super::values`].
 
-use super::described::{Evidence, described};
-use super::draft::{Draft, merged};
-use super::episodes::{Episode, episodes, is_clear, is_clear_in, is_confirmed, is_higher, rise};
-use super::measured::measure;
-use super::operations::{Course, Example, Operation, courses, rounded_up};
-use super::origin::{Origin, TraceSpan, TraceSpans, Trouble, origin, requests_above};
-use super::releases::Release;
-use super::shared::SharedValue;
+use super::candidates::{Candidate, Trouble, has_doubled};
+use super::described::{Evidence, described, measure_episode};
+use super::draft::{Draft, merged, with_common_ends, without_echoes};
+use super::episodes::{
+    BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
+};
+use super::fault::{Called, Caller, Fault, FaultKind};
+use super::incidents::Found;
+use super::operations::{Course, Example, Operation, rounded_up, spread};
+use super::origin::{self, Origin, passed_on_by, requests_above};
+use super::sample::Sample;
+use super::time_spent::{self, Usual};
 use super::values::{SHARE_MAX, faults_by_value};
-use super::{Inquiry, READ_RECORDS_MAX};
-use crate::services::{Figures, NodeKind};
-use crate::traffic::{Selection, Wanted, count};
-use basics::Timestamp;
+use super::{Inquiry, observations};
+use crate::services::NodeKind;
 use executor::QueryError;
-use model::{Filter, ProxyRefusal, ServiceNames, TimeRange, TraceId};
-use record_store::Snapshot;
+use model::PeerKind;
 use std::cell::RefCell;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::time::Duration;
 
-/// Something that fails or is slow.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Fault {
-    /// Which of the two. What fails may be slow as well.
-    pub kind: FaultKind,
-    /// The service that does the work.
-    pub service: Box<str>,
-    /// What the service calls there, where the work is a call that no other span explains.
-    pub called: Option<Called>,
-    /// The caller, if the fault is about calls for which the service has no span. Operations, figures and the query are then
-    /// those of the caller.
-    pub caller: Option<Caller>,
-    /// Why a proxy refused the work, if it did.
-    pub refusal: Option<ProxyRefusal>,
-    /// The one value that is affected, if the rest of the work is fine. Figures and the query are then those of its spans.
-    pub only: Option<Only>,
-    /// The names of the spans.
-    pub operations: Vec<Box<str>>,
-    /// When the first bad span began.
-    pub since: Timestamp,
-    /// When the last one did; `None` while the fault continues.
-    pub until: Option<Timestamp>,
-    /// The number of separate bursts; 1 if it had no pause.
-    pub episodes: usize,
-    /// All such work since then.
-    pub during: FaultFigures,
-    /// All such work earlier in the examined time: the baseline.
-    pub before: FaultFigures,
-    /// The duration from which a span counts as slow.
-    pub slow_nanos: Option<i64>,
-    /// Services that failed or waited because of it, the nearest first.
-    pub passed_on_by: Vec<Box<str>>,
-    /// A version of the service that was deployed shortly before.
-    pub release: Option<Release>,
-    /// What the bad spans have in common, unlike others of this work.
-    pub shared: Vec<SharedValue>,
-    /// The query for the bad spans.
-    pub query: String,
-}
-
-impl Fault {
-    /// Names the fault without its times, so that it can be recognised in the result for another range.
-    pub fn id(&self) -> String {
-        let mut parts = vec![self.kind.name().to_owned(), self.service.to_string()];
-        parts.extend(self.called.as_ref().map(|called| format!("to:{}", called.name)));
-        parts.extend(self.caller.as_ref().map(|caller| format!("from:{}", caller.name)));
-        parts.extend(self.only.as_ref().map(|only| format!("{}={}", only.field, only.value)));
-        parts.join(":")
-    }
-
-    /// Whether another fault is about the same value at the same time, here or in a service that waited.
-    fn explains(&self, other: &Fault) -> bool {
-        let value = |fault: &Fault| fault.only.as_ref().map(|only| (only.field.clone(), only.value.clone()));
-        let begins_before_end = |one: &Fault, other: &Fault| other.until.is_none_or(|until| one.since <= until);
-        (self.kind, value(self)) == (other.kind, value(other))
-            && (self.service == other.service || self.passed_on_by.contains(&other.service))
-            && begins_before_end(self, other)
-            && begins_before_end(other, self)
-    }
-}
-
-/// The value of an attribute that a fault is limited to.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Only {
-    /// The key of the attribute, on the span or its resource.
-    pub field: Box<str>,
-    /// Its value.
-    pub value: Box<str>,
-    /// The same work without that value, since the fault began.
-    pub others: FaultFigures,
-}
-
-/// What is wrong.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FaultKind {
-    /// Spans fail.
-    Failure,
-    /// Spans take long.
-    Delay,
-}
-
-impl FaultKind {
-    /// The name in API responses.
-    pub fn name(self) -> &'static str {
-        match self {
-            FaultKind::Failure => "failure",
-            FaultKind::Delay => "delay",
-        }
-    }
-}
-
-/// A database, cache, queue or server that a service calls.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Called {
-    /// Its name.
-    pub name: Box<str>,
-    /// What it is.
-    pub kind: NodeKind,
-}
-
-/// A service whose calls to another one get no response.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Caller {
-    /// Its name.
-    pub name: Box<str>,
-    /// Some were refused on their way: a circuit breaker is open, or no host is available.
-    pub is_refused: bool,
-}
-
-/// How work went.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct FaultFigures {
-    /// How many spans, how many of them failed, how long they took.
-    pub figures: Figures,
-    /// How many were slow.
-    pub slow: u64,
-}
-
-/// Episodes that are followed into traces: the clearest ones.
-const EPISODES_MAX: usize = 40;
-/// The same for rises that are too small to be a fault of the whole work,
-const FAINT_EPISODES_MAX: usize = 8;
-/// and the places that these lead to whose spans are compared by value.
+/// The places that faint rises lead to whose spans are compared by value.
 const HINTS_MAX: usize = 4;
-/// The log-likelihood ratio that such a rise needs in a store with one operation.
-const LIKELIER_FAINT: f64 = 2.0;
-/// The same where spans are too many to read for a rise that is probably chance.
-const LIKELIER_FAINT_COSTLY: f64 = 8.0;
 /// A few failures that a fault causes elsewhere may begin this many cells after it.
 const ECHO_CELLS: usize = 6;
-/// A rise is also looked for among spans that take this many times as long as a slow one.
-const SLOWER: [i64; 2] = [4, 20];
 /// Faults of single values replace that of the whole work if they have this share of its additional bad spans, in per cent.
 const EXPLAINED_SHARE: u64 = 70;
-/// A fault that is over and was shorter than this is listed last.
-const BLIP: Duration = Duration::from_secs(60);
-/// Traces that are read for an episode.
-const EXAMPLES_MAX: usize = 5;
-/// Episodes whose traces are all read, whatever the first one shows.
+/// Traces that are followed for an episode.
+const FOLLOWED_MAX: usize = 12;
+/// Examples are read for an episode that has fewer traces in the sample's slices.
+const FOLLOWED_MIN: usize = 3;
+/// Episodes whose examples are all read. Most others only pass on the trouble of these, and get one.
 const FOLLOWED_IN_FULL: usize = 4;
-/// A search for samples covers the time of about this many spans. For a quiet service it would otherwise read them all.
-const SEARCHED_SPANS: u64 = 1_000_000;
-/// The spans of an example's trace are looked for this long before and after it, in case clocks differ.
-const AROUND_EXAMPLE: Duration = Duration::from_secs(30);
-/// Spans that are read at a time.
-const SPANS_MAX: usize = 20_000;
-/// A smaller share of failed spans, in thousandths, is not reported.
-const FAILED_SHARE_MIN: u64 = 10;
-/// The minimum share of slow spans: a few come and go by chance.
-const SLOW_SHARE_MIN: u64 = 50;
+/// A delay that is over sooner is one pause, however many requests it hit.
+const DELAY_MIN: Duration = Duration::from_secs(10);
+/// The share of slow spans must grow by this factor.
+const SLOW_TIMES_MORE: f64 = 1.4;
 
-/// An episode of one operation.
-struct Candidate {
-    operation: Operation,
-    episode: Episode,
-    trouble: Trouble,
-    slow_nanos: Option<i64>,
-    examples: Vec<Example>,
-    /// It is too small to be a fault of the whole operation.
-    is_faint: bool,
-}
-
-struct Candidates {
-    clear: Vec<Candidate>,
-    faint: Vec<Candidate>,
-}
-
-impl Candidate {
-    /// Whether it is the same kind of trouble as a known fault, began with it, and is in a service that the fault affects.
-    fn is_echo_of(&self, draft: &Draft) -> bool {
-        let (own, known, service) = (self.episode, draft.episode, &self.operation.service);
-        draft.has_failures == (self.trouble == Trouble::Failure)
-            && (known.from..known.from + ECHO_CELLS).contains(&(own.from + 1))
-            && own.until <= known.until + 1
-            && draft.passed_on_by.contains(service)
-    }
-
-    /// A draft of an operation that the candidate's traces pass through.
-    fn draft_of(
-        &self,
-        operation: &Operation,
-        passed_on_by: Vec<Box<str>>,
-        courses: &HashMap<Operation, Course>,
-    ) -> Draft {
-        Draft {
-            is_beside_proxy: operation.proxy.is_none()
-                && courses.keys().any(|other| other.proxy.is_some() && other.service == operation.service),
-            has_failures: self.trouble == Trouble::Failure,
-            slow_nanos: self.slow_nanos.filter(|_| self.trouble == Trouble::Delay),
-            passed_on_by,
-            is_own: *operation == self.operation,
-            ..Draft::of(operation, self.episode)
-        }
-    }
-
-    /// Whether other work went worse than usual at that time, too.
-    fn is_unusual(&self, operation: &Operation, courses: &HashMap<Operation, Course>) -> bool {
-        let of_rest = || courses.get(&Operation { name: "".into(), ..operation.clone() });
-        let Some(course) = courses.get(operation).or_else(of_rest) else { return false };
-        match self.trouble {
-            Trouble::Failure if self.is_faint => is_clear_in(self.episode, &course.failures(), is_higher),
-            Trouble::Failure => is_clear_in(self.episode, &course.failures(), is_confirmed),
-            Trouble::Delay if self.is_faint => {
-                let slow = course.slow_nanos().max(self.slow_nanos.map(|slow| slow / 2));
-                slow.is_some_and(|slow| is_clear_in(self.episode, &course.slower_than(slow), is_higher))
-            }
-            Trouble::Delay => {
-                course.slow_nanos().is_some_and(|slow| is_clear_in(self.episode, &course.slower_than(slow), is_clear))
-            }
-        }
-    }
+/// The examples whose traces the sample lacks.
+pub(super) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
+    let lacking = candidates.iter().filter(|candidate| {
+        !sample.is_complete
+            && candidate.bad_spans(inquiry, sample).filter(|at| sample.spans[*at].is_whole).count() < FOLLOWED_MIN
+    });
+    let of_candidate = |(rank, candidate): (usize, &Candidate)| {
+        let most = if rank < FOLLOWED_IN_FULL {
+            usize::MAX
+        } else if candidate.is_faint {
+            FOLLOWED_MIN
+        } else {
+            1
+        };
+        spread(candidate.examples.clone(), most)
+    };
+    lacking.enumerate().flat_map(of_candidate).collect()
 }
 
 pub(super) fn faults(
     inquiry: &mut Inquiry<'_>,
-    spans: &Snapshot,
-    releases: &[Release],
-) -> Result<Vec<Fault>, QueryError> {
-    let selection = Selection { snapshot: spans, filter: &Filter::All, range: inquiry.window() };
-    let mut traffic = count(selection, Wanted::Courses(inquiry.grid.width()), inquiry.guard)?;
-    if !inquiry.count(traffic.scanned, traffic.cut_short, traffic.work) {
-        return Ok(Vec::new());
-    }
-    let all = courses(&mut traffic.counts, inquiry.grid, &inquiry.names);
-    let window = inquiry.window();
-    let shares = u32::try_from(traffic.scanned.div_ceil(SEARCHED_SPANS)).unwrap_or(u32::MAX);
-    let evidence = Evidence { spans, releases, searched: window.end.since(window.start) / shares.max(1) };
-    // The more operations there are, the more of them look bad by chance.
-    let faint_min = (all.len() as f64).ln()
-        + if traffic.scanned > READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
-    let memory = traffic.into_memory();
-    let Candidates { clear, mut faint } = candidates(&all, inquiry.range_from(), faint_min);
-    let clear = clearest(clear, EPISODES_MAX);
-    let mut drafts = merged(drafts_of(inquiry, spans, &clear, &all)?);
-    drafts.iter_mut().for_each(|draft| draft.add_recurrences(&all, inquiry.grid));
-    let mut drafts = merged(drafts);
-    faint.retain(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
-    let mut hints = merged(drafts_of(inquiry, spans, &clearest(faint, FAINT_EPISODES_MAX), &all)?);
-    drop((all, memory));
-    hints.retain(|hint| !drafts.iter().any(|draft| draft.is_same_trouble(hint)));
+    evidence: Evidence<'_>,
+    candidates: &[Candidate],
+) -> Result<Vec<Found>, QueryError> {
+    let grid = inquiry.grid;
+    let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
+        candidates.iter().partition(|candidate| candidate.is_faint);
+    let mut drafts = merged(clear.into_iter().flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
+    drafts.iter_mut().for_each(|draft| draft.add_recurrences(evidence.courses, grid));
+    let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
+    let faint = faint.into_iter().filter(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
+    let mut hints = merged(faint.flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
+    hints.retain(|hint| !drafts.iter().any(|draft| draft.is_same_trouble(hint, grid)));
     for found in [&mut drafts, &mut hints] {
         found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
@@ -274,22 +85,31 @@ pub(super) fn faults(
     let (mut faults, mut by_value) = (Vec::new(), Vec::new());
     for draft in &drafts {
         let (fault, of_values) = counted(inquiry, evidence, draft)?;
-        faults.extend(fault);
+        faults.extend(fault.map(|fault| draft.found(evidence.sample, fault)));
         by_value.extend(of_values);
     }
     for hint in hints.iter().take(HINTS_MAX) {
         by_value.extend(faults_by_value(inquiry, evidence, hint)?);
     }
     // Several drafts may lead to one value. The deepest has the most services above it.
-    by_value.sort_by_key(|fault| Reverse(fault.passed_on_by.len()));
-    for fault in by_value {
-        if !faults.iter().any(|known| known.explains(&fault)) {
-            faults.push(fault);
+    by_value.sort_by_key(|one| Reverse(one.fault().map(|fault| fault.passed_on_by.len())));
+    for one in by_value {
+        if !faults.iter().filter_map(Found::fault).any(|known| one.fault().is_some_and(|fault| explains(known, fault)))
+        {
+            faults.push(one);
         }
     }
-    faults.sort_by_key(|fault| (fault.until.map(|until| until.since(fault.since) < BLIP), fault.since));
-    inquiry.limit(&mut faults);
     Ok(faults)
+}
+
+/// Whether another fault is about the same value at the same time, here or in a service that waited.
+fn explains(known: &Fault, other: &Fault) -> bool {
+    let value = |fault: &Fault| fault.only.as_ref().map(|only| (only.field.clone(), only.value.clone()));
+    let begins_before_end = |one: &Fault, other: &Fault| other.until.is_none_or(|until| one.since <= until);
+    (known.kind, value(known)) == (other.kind, value(other))
+        && (known.service == other.service || known.passed_on_by.contains(&other.service))
+        && begins_before_end(known, other)
+        && begins_before_end(other, known)
 }
 
 /// Counts exactly what a draft stands for. Returns its fault, unless the faults of single values say it better, and those.
@@ -297,203 +117,132 @@ fn counted(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
-) -> Result<(Option<Fault>, Vec<Fault>), QueryError> {
-    let (query_text, what) = (draft.query_text(), draft.measure(inquiry.times_of(draft.episode), inquiry.window()));
-    let measured = measure(inquiry, evidence.spans, (draft.reporter(), &query_text), what)?;
-    // Traces of an episode may also lead to work that always behaves this way.
-    let is_enough = if draft.has_failures && !draft.is_own { is_confirmed } else { is_clear };
-    // Bursts were each compared with the pauses, and may leave no other calm time.
-    let is_recurring = draft.is_own && draft.bursts.count > 1;
-    let Some(measured) = measured.filter(|measured| is_recurring || is_enough(measured.within, measured.outside))
-    else {
+) -> Result<(Option<Fault>, Vec<Found>), QueryError> {
+    let query_text = evidence.courses.query_of(&draft.operations);
+    let window = inquiry.window();
+    let Some((fault, measured)) = measure_episode(inquiry, evidence, draft, &query_text, window)? else {
         return Ok((None, Vec::new()));
     };
-    let is_small = measured.within.bad * 100 <= measured.within.all * SHARE_MAX;
+    let (within, outside) = (measured.during.cell(), measured.outside());
+    let is_enough = match () {
+        // Stored spans say little here; the courses have counted what they stand for.
+        () if fault.is_sampled_unevenly => draft.is_own,
+        // A new operation was compared with its siblings, and bursts with the pauses between them.
+        () if outside.all == 0 => within.bad >= BAD_MIN && (draft.has_failures || draft.is_own),
+        () if draft.is_own && draft.bursts.count > 1 => within.share() >= SLOW_TIMES_MORE * outside.share(),
+        // Traces of an episode may also lead to work that always behaves this way.
+        () if draft.has_failures => {
+            if draft.is_own {
+                is_clear(within, outside) || has_doubled(within, outside)
+            } else {
+                is_confirmed(within, outside)
+            }
+        }
+        () => {
+            let least = if draft.is_own { LIKELIER } else { LIKELIER_CONFIRMING };
+            within.bad >= BAD_MIN
+                && shifted(within, outside) >= least
+                && within.share() >= SLOW_TIMES_MORE * outside.share()
+        }
+    };
+    let lasts = fault.kind == FaultKind::Failure || measured.counted.end.since(fault.since) >= DELAY_MIN;
+    if !is_enough || !lasts {
+        return Ok((None, Vec::new()));
+    }
+    let is_small = within.bad * 100 <= within.all * SHARE_MAX;
     let by_value = if is_small { faults_by_value(inquiry, evidence, draft)? } else { Vec::new() };
-    let of_service = by_value.iter().filter(|fault| fault.service == draft.service);
-    let explained: u64 =
-        of_service.map(|one| if draft.has_failures { one.during.figures.errors } else { one.during.slow }).sum();
-    let usual = measured.within.all.saturating_mul(measured.outside.bad) / measured.outside.all.max(1);
-    if explained > 0 && explained * 100 >= measured.within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
+    let explained: u64 = by_value
+        .iter()
+        .filter_map(Found::fault)
+        .filter(|one| one.service == draft.service)
+        .map(|one| one.during.affected)
+        .sum();
+    let usual = within.all.saturating_mul(outside.bad) / outside.all.max(1);
+    if explained > 0 && explained * 100 >= within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
         return Ok((None, by_value));
     }
-    Ok((described(inquiry, evidence, draft, &query_text, &measured)?, by_value))
+    Ok((described(inquiry, evidence, draft, fault, measured)?, by_value))
 }
 
-/// The episodes of all operations, and their rises with a log-likelihood ratio of at least `faint_min`.
-fn candidates(all: &HashMap<Operation, Course>, range_from: usize, faint_min: f64) -> Candidates {
-    let (mut clear, mut faint) = (Vec::new(), Vec::new());
-    for (operation, course) in all {
-        let slow_nanos = course.slow_nanos();
-        let candidate = |episode: Episode, trouble, slow_nanos: Option<i64>, is_faint| {
-            let slow = slow_nanos.filter(|_| trouble == Trouble::Delay);
-            let examples = course.examples(episode.from..episode.until, slow, EXAMPLES_MAX);
-            Candidate { operation: operation.clone(), episode, trouble, slow_nanos, examples, is_faint }
-        };
-        let delays = slow_nanos.map(|slow| (Trouble::Delay, course.slower_than(slow), SLOW_SHARE_MIN));
-        for (trouble, cells, share_min) in
-            [(Trouble::Failure, course.failures(), FAILED_SHARE_MIN)].into_iter().chain(delays)
-        {
-            let mut found = episodes(&cells, range_from);
-            found.retain(|episode| episode.within.bad * 1_000 >= episode.within.all * share_min);
-            clear.extend(found.iter().map(|episode| candidate(*episode, trouble, slow_nanos, false)));
-            // Few very slow spans may hide among many slightly slow ones.
-            let has_tail = trouble == Trouble::Delay && cells.iter().any(|cell| cell.bad > 0);
-            let slower = slow_nanos
-                .filter(|_| has_tail)
-                .into_iter()
-                .flat_map(|slow| SLOWER.map(|times| slow.saturating_mul(times)));
-            // They are counted from half that duration, which cannot cut through them.
-            let slower = slower.map(|slow| (Some(rounded_up(slow / 2)), course.slower_than(slow)));
-            let rises = [(slow_nanos, cells)].into_iter().chain(slower);
-            let rises = rises.filter_map(|(slow, cells)| Some((slow, rise(cells, &found, range_from, faint_min)?)));
-            let best = rises.reduce(|best, next| if next.1.likelier > best.1.likelier { next } else { best });
-            faint.extend(best.map(|(slow, episode)| candidate(episode, trouble, slow, true)));
-        }
+impl Candidate {
+    /// The bad spans of its episode in the sample.
+    fn bad_spans<'a>(&'a self, inquiry: &Inquiry<'_>, sample: &'a Sample) -> impl Iterator<Item = usize> + use<'a> {
+        let times = inquiry.times_of(self.episode);
+        let all = self.operations.iter().flat_map(move |operation| sample.spans_of(operation, times)).copied();
+        // Courses count in steps, so the threshold may lie above spans that they have counted.
+        let slow = self
+            .trouble
+            .slow_nanos()
+            .map(|slow| record_store::traffic::nanos_of_step(record_store::traffic::step_of(slow)));
+        all.filter(move |at| slow.map_or(sample.class(*at).is_error, |slow| sample.spans[*at].nanos >= slow))
     }
-    Candidates { clear, faint }
+
+    /// Whether it is the same kind of trouble as a known fault, began with it, and is in a service that the fault affects.
+    fn is_echo_of(&self, draft: &Draft) -> bool {
+        let (own, known) = (self.episode, draft.episode);
+        draft.has_failures == (self.trouble == Trouble::Failure)
+            && (known.from..known.from + ECHO_CELLS).contains(&(own.from + 1))
+            && own.until <= known.until + 1
+            && draft.passed_on_by.contains(&self.operations[0].service)
+    }
+
+    /// Whether those of its `failed` spans in which no call failed stand for twice its earlier failures.
+    fn fails_by_itself(&self, evidence: Evidence<'_>, failed: &[usize]) -> bool {
+        let own = failed.iter().filter(|at| !origin::fails_in_call(evidence.sample, **at)).count();
+        let courses = self.operations.iter().filter_map(|operation| evidence.courses.of(operation));
+        let before = courses.fold(Cell::default(), |all, course| all.and(sum(&course.failures()[..self.episode.from])));
+        own >= FOLLOWED_MIN && own as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * before.share()
+    }
+
+    /// Whether other work failed more than usual at that time, too. Work without a past may be the cause.
+    fn is_unusual(&self, course: Option<&Course>) -> bool {
+        let is_enough = if self.is_faint { is_higher } else { is_confirmed };
+        course.is_some_and(|course| {
+            course.begins() >= self.episode.from || is_clear_in(self.episode, &course.failures(), is_enough)
+        })
+    }
 }
 
-/// The `most` clearest candidates, and as many again of services that have none among them. One fault in a fleet hits
-/// dozens of operations, and must not hide a smaller one in another service.
-fn clearest(mut found: Vec<Candidate>, most: usize) -> Vec<Candidate> {
-    found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
-    let (mut services, mut kept) = (BTreeSet::new(), 0);
-    found.retain(|candidate| {
-        let is_first_of_service = services.insert(candidate.operation.service.clone());
-        let is_kept = kept < most || (is_first_of_service && kept < 2 * most);
-        kept += usize::from(is_kept);
-        is_kept
-    });
-    found
-}
-
-/// Follows the examples of all candidates.
-///
-/// Most candidates only pass on the trouble of a clearer one. So beyond the clearest, one example is read at first, and the
-/// others only if it does not lead to a place that those lead to.
-fn drafts_of(
-    inquiry: &mut Inquiry<'_>,
-    spans: &Snapshot,
-    candidates: &[Candidate],
-    courses: &HashMap<Operation, Course>,
-) -> Result<Vec<Draft>, QueryError> {
-    let (clearest, others) = candidates.split_at(candidates.len().min(FOLLOWED_IN_FULL));
-    let in_full = clearest.iter().flat_map(|candidate| &candidate.examples);
-    let one_each = others.iter().filter_map(|candidate| candidate.examples.get(candidate.examples.len() / 2));
-    let mut traces = read_traces(inquiry, spans, in_full.chain(one_each))?;
-    let follow = |candidate, traces: &_, names: &_| followed(candidate, traces, courses, names);
-    let mut drafts: Vec<Draft> = clearest.iter().flat_map(|one| follow(one, &traces, &inquiry.names)).collect();
-    let mut unexplained = Vec::new();
-    for candidate in others {
-        let is_known = |draft: &Draft| drafts.iter().any(|known| known.is_same_trouble(draft));
-        match follow(candidate, &traces, &inquiry.names) {
-            found if !found.is_empty() && found.iter().all(is_known) => drafts.extend(found),
-            _ => unexplained.push(candidate),
-        }
+/// Where the traces of a candidate lead to, if a third of them lead there, or to calls that were refused.
+fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate) -> Vec<Draft> {
+    let Evidence { sample, courses, .. } = evidence;
+    let mut bad: Vec<usize> = candidate.bad_spans(inquiry, sample).collect();
+    let moments = observations(bad.iter().map(|at| (sample.spans[*at].trace(), sample.spans[*at].start)));
+    let per_trace = (bad.len() as f64 / moments.max(1) as f64).max(1.0);
+    let Candidate { episode, trouble, .. } = *candidate;
+    if !candidate.is_faint
+        && (episode.likelier / per_trace < inquiry.likelier_min || episode.within.divided_by(per_trace).bad < BAD_MIN)
+    {
+        return Vec::new();
     }
-    let rest = unexplained.iter().flat_map(|candidate| &candidate.examples);
-    traces.extend(read_traces(inquiry, spans, rest.filter(|example| !traces.contains_key(&example.trace)))?);
-    drafts.extend(unexplained.into_iter().flat_map(|one| follow(one, &traces, &inquiry.names)));
-    Ok(drafts)
-}
-
-/// The traces of examples, by their ids.
-///
-/// Each is looked for only around its own time: the filters of ids err now and then, so that a search for many ids in
-/// all the time would read a share of all spans.
-fn read_traces<'e>(
-    inquiry: &mut Inquiry<'_>,
-    spans: &Snapshot,
-    examples: impl Iterator<Item = &'e Example>,
-) -> Result<HashMap<[u8; 16], TraceSpans>, QueryError> {
-    let mut times: BTreeMap<[u8; 16], (Timestamp, Timestamp)> = BTreeMap::new();
-    for example in examples {
-        // Rounded, so that the examples of one cell share a search.
-        let took = Duration::from_nanos(example.nanos.unsigned_abs());
-        let margin =
-            AROUND_EXAMPLE * u32::try_from(1 + took.as_secs() / AROUND_EXAMPLE.as_secs() * 4).unwrap_or(u32::MAX);
-        let start = inquiry.grid.time_of(example.cell).saturating_sub(margin);
-        let end = inquiry.grid.time_of(example.cell + 1).saturating_add(margin);
-        times
-            .entry(example.trace)
-            .and_modify(|known| *known = (start.min(known.0), end.max(known.1)))
-            .or_insert((start, end));
-    }
-    let mut by_times: BTreeMap<(Timestamp, Timestamp), Vec<Filter>> = BTreeMap::new();
-    for (id, times) in times {
-        by_times.entry(times).or_default().extend(TraceId::new(id).map(executor::scanning::of_id));
-    }
-    let (mut traces, mut left) = (HashMap::<[u8; 16], TraceSpans>::new(), SPANS_MAX);
-    for ((start, end), of_any) in by_times.into_iter().rev() {
-        let found =
-            inquiry.newest(spans, Filter::Or(of_any), inquiry.window().intersect(TimeRange { start, end }), left)?;
-        left -= found.records.len();
-        for record in &found.records {
-            if let Some((id, step)) = record.trace_id.zip(TraceSpan::of(record, &inquiry.names)) {
-                traces.entry(*id.bytes()).or_default().add(step);
-            }
-        }
-    }
-    Ok(traces)
-}
-
-/// Where the traces of a candidate lead to, if at least half of them lead there, or to calls that were refused.
-fn followed(
-    candidate: &Candidate,
-    traces: &HashMap<[u8; 16], TraceSpans>,
-    courses: &HashMap<Operation, Course>,
-    names: &ServiceNames,
-) -> Vec<Draft> {
-    let mut drafts: Vec<(Draft, usize)> = Vec::new();
-    let mut followed = 0;
-    // The traces of one candidate go through the same few operations.
-    let known: RefCell<HashMap<Operation, bool>> = RefCell::default();
-    let is_unusual = |operation: &Operation| {
-        let mut known = known.borrow_mut();
-        *known.entry(operation.clone()).or_insert_with(|| candidate.is_unusual(operation, courses))
+    let earliest =
+        candidate.operations.iter().filter_map(|one| courses.of(one)).map(|one| one.quiet_from(episode.from)).min();
+    let usual = Usual::before(sample, courses, inquiry.grid.time_of(episode.from), episode.from);
+    let follower = Follower {
+        inquiry,
+        evidence,
+        candidate,
+        usual,
+        per_trace,
+        earliest: earliest.unwrap_or(episode.from),
+        unusual: RefCell::default(),
     };
-    for steps in candidate.examples.iter().filter_map(|example| traces.get(&example.trace)) {
-        let Some(found) = origin(steps, &candidate.operation, candidate.trouble, is_unusual) else { continue };
-        followed += 1;
-        let step = &steps[found.step];
-        let called = step.peer.as_ref().map(|(peer, _)| Called { name: peer.name.clone(), kind: peer.kind.into() });
-        let by = step.peer.iter().flat_map(|(_, by)| by);
-        let mut passed_on_by = found.passed_on_by;
-        // Blame the service that sends spans but does not respond, not its caller.
-        let unanswered = steps.unanswered(found.step).filter(|_| candidate.trouble == Trouble::Failure);
-        let refusal = steps.refusal(found.step).filter(|_| candidate.trouble == Trouble::Failure);
-        let addressed = unanswered.and_then(|(peer, _)| names.at_address(&peer.name, &step.service));
-        let addressed = addressed.filter(|service| courses.keys().any(|operation| operation.service == *service));
-        let meant = refusal.and_then(|(_, callee)| callee).map(Box::from).or(addressed);
-        let (service, called, caller) = match meant.filter(|service| *service != step.operation.service) {
-            Some(service) => {
-                passed_on_by.insert(0, step.operation.service.clone());
-                let is_refused = step.is_refused || refusal.is_some();
-                (service, None, Some(Caller { name: step.operation.service.clone(), is_refused }))
-            }
-            None => (step.operation.service.clone(), called, None),
-        };
-        let of_request = |above: Origin| {
-            let operation = &steps[above.step].operation;
-            let mut request = candidate.draft_of(operation, above.passed_on_by, courses);
-            // A request may usually take longer than a slow part of it.
-            let usual = courses.get(operation).and_then(Course::slow_nanos).unwrap_or(0);
-            request.slow_nanos = request.slow_nanos.map(|slow| slow.max(usual));
-            request
-        };
-        let draft = Draft {
-            service,
-            called,
-            caller,
-            refusal: refusal.map(|(reason, _)| reason),
-            conditions: by
-                .filter(|(key, _)| !key.contains("url"))
-                .map(|(key, value)| (*key, [value.clone()].into()))
-                .collect(),
-            requests: requests_above(steps, found.step, candidate.trouble).into_iter().map(of_request).collect(),
-            ..candidate.draft_of(&step.operation, passed_on_by, courses)
-        };
+    bad.retain(|at| sample.spans[*at].is_whole);
+    // The callees of the newest spans may not have exported theirs yet.
+    if bad.iter().any(|at| sample.spans[*at].end() < sample.settled) {
+        bad.retain(|at| sample.spans[*at].end() < sample.settled);
+    }
+    // Quick spans have no examples.
+    if bad.is_empty()
+        && trouble != Trouble::Failure
+        && candidate.examples.is_empty()
+        && candidate.operations[0].is_request()
+    {
+        return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft_of(&candidate.operations[0]) }];
+    }
+    let bad = spread(bad, FOLLOWED_MAX);
+    let mut drafts: Vec<(Draft, usize)> = Vec::new();
+    for draft in bad.iter().filter_map(|at| follower.follow(*at)) {
         match drafts.iter_mut().find(|(known, _)| known.is_of_one_place(&draft)) {
             Some((known, count)) => {
                 known.absorb(draft);
@@ -505,6 +254,112 @@ fn followed(
     // Now and then a breaker lets a call through, so that few of the traces may show it.
     let is_refused =
         |draft: &Draft| draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
-    let leads_there = |(draft, count): &(Draft, usize)| count * 2 >= followed || is_refused(draft);
-    drafts.into_iter().filter(leads_there).map(|(draft, _)| draft).collect()
+    let most = drafts.iter().map(|(_, count)| *count).max().unwrap_or(0);
+    drafts.retain(|(draft, count)| (count * 3 >= bad.len() && count * 2 > most) || is_refused(draft));
+    let mut drafts: Vec<Draft> = drafts.into_iter().map(|(draft, _)| draft).collect();
+    for draft in drafts.iter_mut().filter(|draft| draft.is_own) {
+        // Few traces cannot show all the operations that fail together.
+        draft.operations.extend(candidate.operations.iter().cloned());
+        draft.fails_by_itself = draft.has_failures && candidate.fails_by_itself(evidence, &bad);
+    }
+    drafts
+}
+
+/// Follows the traces of one candidate.
+struct Follower<'a> {
+    inquiry: &'a Inquiry<'a>,
+    evidence: Evidence<'a>,
+    candidate: &'a Candidate,
+    usual: Usual<'a>,
+    per_trace: f64,
+    earliest: usize,
+    /// Its traces go through the same few operations.
+    unusual: RefCell<HashMap<Operation, bool>>,
+}
+
+impl Follower<'_> {
+    fn follow(&self, bad: usize) -> Option<Draft> {
+        let (sample, trouble) = (self.evidence.sample, self.candidate.trouble);
+        let Origin { span, callee, detail } = match trouble {
+            Trouble::Failure => self.of_failure(bad),
+            Trouble::Delay(_) => time_spent::origin(&self.usual, bad)?,
+        };
+        let of_span = |span: usize| Draft {
+            slow_nanos: self.threshold(span),
+            passed_on_by: passed_on_by(sample, span, trouble),
+            ..self.draft_of(sample.operation(span))
+        };
+        let (operation, is_failure) = (sample.operation(span), trouble == Trouble::Failure);
+        let mut draft = Draft {
+            refusal: origin::refusal(sample, span).filter(|_| is_failure).map(|(reason, _)| reason),
+            requests: requests_above(sample, span, trouble).into_iter().map(of_span).collect(),
+            detail,
+            ..of_span(span)
+        };
+        match callee.filter(|callee| *callee != operation.service) {
+            Some(callee) => {
+                let is_refused = is_failure && origin::is_refused(sample, span);
+                draft.passed_on_by.insert(0, operation.service.clone());
+                (draft.service, draft.caller) = (callee, Some(Caller { name: operation.service.clone(), is_refused }));
+            }
+            None if operation.is_request() && operation.proxy.is_none() => {}
+            None => {
+                let answering = sample.answers(span).pop().filter(|_| operation.is_outgoing());
+                let answering = answering
+                    .map(|answer| Called { name: sample.operation(answer).service.clone(), kind: NodeKind::Service });
+                draft.called = answering
+                    .or_else(|| operation.peer.clone().map(|peer| Called { name: peer.name, kind: peer.kind.into() }));
+            }
+        }
+        Some(draft)
+    }
+
+    fn of_failure(&self, bad: usize) -> Origin {
+        let Evidence { sample, courses, .. } = self.evidence;
+        let is_unusual = |operation: &Operation| {
+            let mut known = self.unusual.borrow_mut();
+            *known.entry(operation.clone()).or_insert_with(|| self.candidate.is_unusual(courses.of(operation)))
+        };
+        let span = origin::of_failure(sample, bad, &is_unusual);
+        let operation = sample.operation(span);
+        // Blame the service that sends spans but does not respond, not its caller.
+        let silent = || {
+            let address = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::External);
+            let addressed =
+                address.and_then(|peer| self.inquiry.names.at_address(&peer.name, &sample.class(span).service));
+            let addressed = addressed.filter(|service| courses.of_service(service).next().is_some());
+            addressed.or_else(|| sample.answering(operation).filter(|_| address.is_some() || operation.peer.is_none()))
+        };
+        let refusing = origin::refusal(sample, span).and_then(|(_, callee)| callee).map(Box::from);
+        Origin {
+            callee: refusing.or_else(|| origin::is_unanswered(sample, span).then(silent).flatten()),
+            ..Origin::at(span)
+        }
+    }
+
+    /// A draft of an operation that the candidate's traces pass through.
+    fn draft_of(&self, operation: &Operation) -> Draft {
+        Draft {
+            earliest: self.earliest,
+            has_failures: self.candidate.trouble == Trouble::Failure,
+            is_own: self.candidate.operations.contains(operation),
+            per_trace: self.per_trace,
+            ..Draft::of(operation, self.candidate.episode)
+        }
+    }
+
+    /// The duration from which spans like this one count as slow.
+    fn threshold(&self, span: usize) -> Option<i64> {
+        let (slow, sample) = (self.candidate.trouble.slow_nanos()?, self.evidence.sample);
+        let (operation, nanos) = (sample.operation(span), sample.spans[span].nanos);
+        if self.candidate.operations.contains(operation) {
+            return Some(slow);
+        }
+        let own = self.evidence.courses.of(operation).and_then(Course::slow_nanos);
+        let usual = self.usual.nanos(operation).unwrap_or(0);
+        let halfway = || rounded_up(whole((usual.max(nanos / 16) as f64 * nanos as f64).sqrt()).cast_signed());
+        // A faint rise is told from the usual slow spans by the candidate's higher threshold.
+        let inherited = Some(slow).filter(|slow| self.candidate.is_faint && *slow > usual * 2);
+        Some(own.into_iter().chain(inherited).filter(|slow| *slow <= nanos).max().unwrap_or_else(halfway))
+    }
 }

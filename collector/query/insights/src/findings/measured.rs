@@ -1,7 +1,11 @@
-//! Exact figures of some work before an episode and during it.
+//! Exact figures of a fault's work before it, during it and after it.
+//!
+//! Always true: each figure is what a search with the fault's query finds in the time that the figure names.
 
 use super::Inquiry;
+use super::described::Evidence;
 use super::episodes::Cell;
+use super::fault::{DetailKind, Fault, FaultFigures, FaultKind};
 use crate::services::Requests;
 use crate::traffic::OperationTables;
 use basics::Timestamp;
@@ -13,143 +17,226 @@ use model::{Signal, SpanStatus, TimeRange};
 use record_store::traffic::{Classes, Durations};
 use record_store::{RecordColumns, Snapshot};
 
+/// How many of the earliest times [`count_matches`] returns.
+const FIRST_TIMES: usize = 8;
+
 /// What was measured.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct Measured {
     pub(super) before: Side,
     pub(super) during: Side,
-    /// How many were bad during it, and before and after.
-    pub(super) within: Cell,
-    pub(super) outside: Cell,
-    /// When the first and the last bad ones began, of those during it.
-    pub(super) first: Option<i64>,
-    pub(super) last: Option<i64>,
+    pub(super) after: Side,
+    /// The times of `before` and of `during`.
+    pub(super) baseline: TimeRange,
+    pub(super) counted: TimeRange,
+    /// The end of `after`.
+    pub(super) end: Timestamp,
 }
 
 /// The spans of one side.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Side {
-    pub(super) requests: Requests,
+    requests: Requests,
+    spans: u64,
+    failed: u64,
     /// Those that took too long.
-    pub(super) slow: u64,
+    slow: u64,
+    /// Those that the fault's query finds.
+    affected: u64,
+    /// Those that failed for another reason, and so could not show the fault.
+    masked: u64,
 }
 
-/// What is to be measured.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Measure {
-    /// The episode. The baseline is measured before it only.
-    pub(super) during: TimeRange,
-    /// All the time that is counted.
-    pub(super) over: TimeRange,
-    /// The duration from which a span is slow.
-    pub(super) slow_nanos: Option<i64>,
-    /// Whether failed ones are the bad ones, or slow ones.
-    pub(super) is_about_failures: bool,
-}
-
-/// Measures the spans of `service` that a query selects. `None` when they could not all be counted.
+/// Counts the work of a fault in `over`, of which `during` is its time. `None` when it could not all be counted.
+///
+/// The baseline is shortened where summaries cannot tell the work apart, and many spans would have to be read.
 pub(super) fn measure(
     inquiry: &mut Inquiry<'_>,
-    spans: &Snapshot,
-    (service, query_text): (&str, &str),
-    measure: Measure,
+    evidence: Evidence<'_>,
+    fault: &Fault,
+    during: TimeRange,
+    mut over: TimeRange,
 ) -> Result<Option<Measured>, QueryError> {
-    let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
-    let (guard, during) = (inquiry.guard, measure.during);
-    let (mut tables, mut classes) = (OperationTables::new(filter.clone()), Classes::default());
-    let mut measured = Measured::default();
-    // The times of the pieces that have bad spans. A summary does not say when these began.
-    let mut with_bad: Vec<TimeRange> = Vec::new();
-    let accept = |piece: &SummarizedPiece| {
-        let times = piece.times();
-        let shared = times.intersect(during);
-        let totals =
-            if shared.is_empty() || shared == times { tables.read(piece, service, &mut classes, guard)? } else { None };
-        let Some(totals) = totals else { return Ok(false) };
-        let bad_before = measured.within.bad;
-        for (class, total) in totals {
-            measured.add_all(measure, times.start, &total.durations, classes[class].is_error);
-        }
-        with_bad.extend((measured.within.bad > bad_before).then_some(times));
-        Ok(true)
-    };
-    let make = || Ok(Measuring { measure, measured: Measured::default() });
-    let scan = scan_with_summaries(spans, filter, measure.over, guard, accept, make)?;
-    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+    let has_own_query = fault.kind == FaultKind::Refusals || fault.detail_of(DetailKind::Exception).is_some();
+    let all = inquiry.parse(&fault.all_query, Signal::Spans).map(OperationTables::new);
+    if has_own_query || !all.is_some_and(|tables| tables.can_answer()) {
+        let near = TimeRange {
+            start: during.start.saturating_sub(evidence.searched),
+            end: during.end.saturating_add(evidence.searched),
+        };
+        over = over.intersect(near);
+    }
+    let counting = Counting { during, slow_nanos: fault.slow_nanos, sides: Default::default() };
+    let mut count =
+        |query_text: &str| counting.clone().count(inquiry, evidence.spans, (fault.reporter(), query_text), over);
+    let Some(mut sides) = count(&fault.all_query)? else { return Ok(None) };
+    let Some(matching) = (if has_own_query { count(&fault.query)? } else { Some(Default::default()) }) else {
         return Ok(None);
+    };
+    for (side, matching) in sides.iter_mut().zip(matching) {
+        side.affected = match fault.kind {
+            _ if has_own_query => matching.spans,
+            FaultKind::Failure => side.failed,
+            FaultKind::Delay => side.slow,
+            FaultKind::Refusals
+            | FaultKind::Wait
+            | FaultKind::Missing
+            | FaultKind::Silence
+            | FaultKind::Traffic
+            | FaultKind::Backlog
+            | FaultKind::Down
+            | FaultKind::Cpu
+            | FaultKind::Memory => side.spans,
+        };
+        side.masked = side.failed.saturating_sub(if fault.kind == FaultKind::Failure { side.affected } else { 0 });
+        side.failed = if fault.kind == FaultKind::Failure { side.affected } else { side.failed };
     }
-    scan.outputs.iter().for_each(|kept| measured.absorb(kept));
-    // The first bad span is not later than any piece with one ends, and likewise the last. Only these ends are read.
-    let (starts, ends) = (with_bad.iter().map(|times| times.start), with_bad.iter().map(|times| times.end));
-    let first_within = starts.clone().min().zip(ends.clone().chain(measured.first.map(Timestamp)).min());
-    let last_within = starts.chain(measured.last.map(Timestamp)).max().zip(ends.max());
-    for (start, end) in first_within.into_iter().chain(last_within).filter(|(start, end)| start < end) {
-        let scan = scan_all(spans, filter, TimeRange { start, end }, guard, make)?;
-        if !inquiry.count(0, scan.cut_short, scan.work) {
-            return Ok(None);
-        }
-        scan.outputs.iter().for_each(|kept| measured.include_times(kept));
-    }
-    Ok(Some(measured))
+    let [before, within, after] = sides;
+    let baseline = TimeRange { start: over.start.min(during.start), end: during.start };
+    Ok(Some(Measured { before, during: within, after, baseline, counted: during, end: over.end }))
 }
 
-struct Measuring {
-    measure: Measure,
-    measured: Measured,
+/// Gives a fault its figures, for its time within the examined time. `None` when they could not be counted.
+pub(super) fn counted(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    fault: Fault,
+) -> Result<Option<Fault>, QueryError> {
+    let window = inquiry.window();
+    let during = fault.times(window);
+    let measured = measure(inquiry, evidence, &fault, during, TimeRange { end: during.end, ..window })?;
+    Ok(measured.map(|measured| measured.of(fault)))
+}
+
+/// How many records of a query began in a range, and when the first few did. `None` when they could not all be counted.
+pub(super) fn count_matches(
+    inquiry: &mut Inquiry<'_>,
+    snapshot: &Snapshot,
+    query_text: &str,
+    range: TimeRange,
+) -> Result<Option<(u64, Vec<Timestamp>)>, QueryError> {
+    let Some(filter) = inquiry.parse(query_text, snapshot.signal()) else { return Ok(None) };
+    let scan = scan_all(snapshot, &filter, range, inquiry.guard, || Ok(Times::default()))?;
+    let mut first: Vec<Timestamp> =
+        scan.outputs.iter().flat_map(|times| &times.first).copied().map(Timestamp).collect();
+    first.sort_unstable();
+    first.truncate(FIRST_TIMES);
+    let count = scan.outputs.iter().map(|times| times.count).sum();
+    Ok(inquiry.count(scan.scanned, scan.cut_short, scan.work).then_some((count, first)))
+}
+
+impl Fault {
+    /// Its time within a range.
+    pub(super) fn times(&self, range: TimeRange) -> TimeRange {
+        let end = self.until.map_or(range.end, |last| Timestamp(last.0.saturating_add(1))).min(range.end);
+        TimeRange { start: self.since.max(range.start).min(end), end }
+    }
 }
 
 impl Measured {
-    /// When the first and the last bad span of the episode began.
-    pub(super) fn times(&self) -> Option<(Timestamp, Timestamp)> {
-        self.first.map(Timestamp).zip(self.last.map(Timestamp))
+    /// How many were affected before and after.
+    pub(super) fn outside(&self) -> Cell {
+        self.before.cell().and(self.after.cell())
     }
 
-    /// Counts spans that all began on the same side of the episode's bounds as `time`.
-    fn add_all(&mut self, measure: Measure, time: Timestamp, durations: &Durations, are_failed: bool) {
-        let all = durations.count();
-        let slow = measure.slow_nanos.map_or(0, |slow| durations.count_from(slow));
-        let bad = if measure.is_about_failures { all * u64::from(are_failed) } else { slow };
-        if let Some(side) = self.count(measure.during, time, Cell { all, bad }) {
-            side.slow += slow;
-            side.requests.absorb(durations, are_failed);
-        }
+    /// Counts the time after the last affected span as part of the fault, which has not ended by `end`.
+    pub(super) fn extend_to(&mut self, end: Timestamp) {
+        self.during.absorb(&std::mem::take(&mut self.after));
+        self.counted.end = end;
     }
 
-    /// Counts spans within the episode or outside it. Returns their side; those after the episode have none.
-    fn count(&mut self, during: TimeRange, time: Timestamp, spans: Cell) -> Option<&mut Side> {
-        if during.contains(time) {
-            self.within = self.within.and(spans);
-            return Some(&mut self.during);
-        }
-        self.outside = self.outside.and(spans);
-        (time < during.start).then_some(&mut self.before)
-    }
-
-    fn absorb(&mut self, other: &Measured) {
-        for (own, other) in [(&mut self.before, &other.before), (&mut self.during, &other.during)] {
-            own.requests.and(&other.requests);
-            own.slow += other.slow;
-        }
-        self.within = self.within.and(other.within);
-        self.outside = self.outside.and(other.outside);
-        self.include_times(other);
-    }
-
-    fn include_times(&mut self, other: &Measured) {
-        self.first = self.first.into_iter().chain(other.first).min();
-        self.last = self.last.max(other.last);
+    /// A fault with these figures.
+    pub(super) fn of(&self, fault: Fault) -> Fault {
+        let (during, before) = (self.during.figures(), self.before.figures());
+        Fault { during, before, counted: self.counted, baseline: self.baseline, ..fault }
     }
 }
 
-impl ParallelAccumulator for Measuring {
-    type Output = Measured;
+impl Side {
+    pub(super) fn cell(&self) -> Cell {
+        Cell { all: self.spans, bad: self.affected }
+    }
 
-    fn finish(self) -> Measured {
-        self.measured
+    /// The spans that are evidence of a recovery, or against it.
+    pub(super) fn unmasked(&self) -> Cell {
+        Cell { all: (self.spans - self.masked).max(self.affected), bad: self.affected }
+    }
+
+    pub(super) fn figures(&self) -> FaultFigures {
+        let figures = crate::services::Figures { errors: self.failed, ..self.requests.figures() };
+        FaultFigures { figures, slow: self.slow, affected: self.affected }
+    }
+
+    fn absorb(&mut self, other: &Side) {
+        self.requests.and(&other.requests);
+        self.spans += other.spans;
+        self.failed += other.failed;
+        self.slow += other.slow;
+        self.affected += other.affected;
+        self.masked += other.masked;
     }
 }
 
-impl Accumulator for Measuring {
+/// Counts spans before, during and after a time.
+#[derive(Clone)]
+struct Counting {
+    during: TimeRange,
+    slow_nanos: Option<i64>,
+    sides: [Side; 3],
+}
+
+impl Counting {
+    /// Counts the spans of `service` that a query selects.
+    fn count(
+        mut self,
+        inquiry: &mut Inquiry<'_>,
+        spans: &Snapshot,
+        (service, query_text): (&str, &str),
+        over: TimeRange,
+    ) -> Result<Option<[Side; 3]>, QueryError> {
+        let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
+        let (guard, empty) = (inquiry.guard, self.clone());
+        let (mut tables, mut classes) = (OperationTables::new(filter.clone()), Classes::default());
+        let accept = |piece: &SummarizedPiece| {
+            let (times, shared) = (piece.times(), piece.times().intersect(self.during));
+            let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
+            let totals = if is_on_one_side { tables.read(piece, service, &mut classes, guard)? } else { None };
+            for (class, total) in totals.iter().flatten() {
+                self.add_all(times.start, &total.durations, classes[*class].is_error);
+            }
+            Ok(totals.is_some())
+        };
+        let scan = scan_with_summaries(spans, filter, over, guard, accept, || Ok(empty.clone()))?;
+        for read in &scan.outputs {
+            self.sides.iter_mut().zip(read).for_each(|(own, other)| own.absorb(other));
+        }
+        Ok(inquiry.count(scan.scanned, scan.cut_short, scan.work).then_some(self.sides))
+    }
+
+    fn side_at(&mut self, time: Timestamp) -> &mut Side {
+        &mut self.sides[usize::from(time >= self.during.start) + usize::from(time >= self.during.end)]
+    }
+
+    /// Counts spans that all began on the same side as `time`.
+    fn add_all(&mut self, time: Timestamp, durations: &Durations, are_failed: bool) {
+        let slow = self.slow_nanos.map_or(0, |slow| durations.count_from(slow));
+        let side = self.side_at(time);
+        side.spans += durations.count();
+        side.failed += durations.count() * u64::from(are_failed);
+        side.slow += slow;
+        side.requests.absorb(durations, are_failed);
+    }
+}
+
+impl ParallelAccumulator for Counting {
+    type Output = [Side; 3];
+
+    fn finish(self) -> [Side; 3] {
+        self.sides
+    }
+}
+
+impl Accumulator for Counting {
     fn touch(&self, columns: RecordColumns<'_>) {
         columns.batch().times();
         if let Some(spans) = columns.spans() {
@@ -161,26 +248,51 @@ impl Accumulator for Measuring {
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let times = columns.batch().times();
-        let Measure { during, slow_nanos, is_about_failures, .. } = self.measure;
+        let (times, durations, slow_nanos) = (columns.batch().times(), spans.durations(), self.slow_nanos);
         guard.spend(matches.count() * 4)?;
         for row in matches.rows() {
-            let (time, nanos) = (times[row], spans.durations()[row]);
-            let is_failed = spans.status(row) == SpanStatus::Error;
-            let is_slow = slow_nanos.is_some_and(|slow| nanos >= slow);
-            let is_bad = if is_about_failures { is_failed } else { is_slow };
-            let counted = self.measured.count(during, Timestamp(time), Cell { all: 1, bad: u64::from(is_bad) });
-            let Some(side) = counted else { continue };
-            side.slow += u64::from(is_slow);
+            let (nanos, is_failed) = (durations[row], spans.status(row) == SpanStatus::Error);
+            let side = self.side_at(Timestamp(times[row]));
+            side.spans += 1;
+            side.failed += u64::from(is_failed);
+            side.slow += u64::from(slow_nanos.is_some_and(|slow| nanos >= slow));
             let more = side.requests.add(nanos, is_failed);
             if more > 0 {
                 held.take(more)?;
             }
-            if is_bad && during.contains(Timestamp(time)) {
-                self.measured.first = Some(self.measured.first.map_or(time, |first| first.min(time)));
-                self.measured.last = self.measured.last.max(Some(time));
-            }
         }
         Ok(())
+    }
+}
+
+/// Counts records, and keeps the earliest times.
+#[derive(Default)]
+struct Times {
+    count: u64,
+    first: Vec<i64>,
+}
+
+impl ParallelAccumulator for Times {
+    type Output = Times;
+
+    fn finish(self) -> Times {
+        self
+    }
+}
+
+impl Accumulator for Times {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().times();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let times = matches.columns().batch().times();
+        self.count += matches.count() as u64;
+        self.first.extend(matches.rows().map(|row| times[row]));
+        if self.first.len() > FIRST_TIMES {
+            self.first.select_nth_unstable(FIRST_TIMES);
+            self.first.truncate(FIRST_TIMES);
+        }
+        guard.spend(matches.count())
     }
 }

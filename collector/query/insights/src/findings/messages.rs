@@ -1,22 +1,30 @@
 //! Messages of level warn or above that were not there before, or were far fewer.
+//!
+//! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
-use super::Inquiry;
 use super::bursts::{Bursts, with_recurrences};
-use super::episodes::{CELLS, Cell, Episode, episodes};
-use super::query_text::{of_service, of_shape};
-use super::releases::Logged;
+use super::episodes::{BAD_MIN, CELLS, Cell, Episode, episodes};
+use super::incidents::Found;
+use super::measured::count_matches;
+use super::query_text::{of_service, of_texts, texts_of};
+use super::releases::Course;
+use super::sample::{Sample, shape_key};
 use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
+use super::{Inquiry, observations};
 use basics::Timestamp;
 use executor::QueryError;
-use executor::scanning::{PatternCell, PatternGrouping, count_patterns};
-use model::{Filter, Record, Signal, TimeRange};
+use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
+use model::{Filter, Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 use text_index::{PLACEHOLDER, Splitter};
 
+/// The log-likelihood ratio that an error needs if it was never seen before. Few patterns qualify, so few do by chance.
+const LIKELIER_NEW: f64 = 8.0;
+/// Most other patterns that a query excludes because they have all its words.
+const EXCLUDED_MAX: usize = 3;
 /// What is meant by trouble.
 const TROUBLE: &str = "level>=warn";
 /// The records that are looked at during an episode: of its pattern, and of the others of its service. Those of a rare
@@ -27,13 +35,19 @@ const DURING_RECORDS: usize = 100;
 const SEARCHED_RECORDS: u64 = 32_768;
 
 /// A pattern that is new.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct NewPattern {
+    /// Names it without its times.
+    pub id: String,
+    /// The id of its [`Incident`](super::Incident).
+    pub incident: String,
+    /// Its level is error or above.
+    pub is_error: bool,
     /// The service that logs it.
     pub service: Box<str>,
-    /// The shape, with `<_>` for what varies in it.
+    /// The pattern, with `<_>` for what varies in it.
     pub pattern: Box<str>,
-    /// The shape with the values that all of its records share, and `…` for the rest.
+    /// The pattern with the values that all of its records share, and `…` for the rest.
     pub message: String,
     /// Its newest record.
     pub record: Option<Record>,
@@ -41,81 +55,99 @@ pub struct NewPattern {
     pub since: Timestamp,
     /// When its last one was; `None` while it continues.
     pub until: Option<Timestamp>,
-    /// How many there were since then.
+    /// How many there were in `counted`.
     pub records: u64,
-    /// How many there were earlier, in the time that is looked at.
+    /// Its time, as far as that is within the examined time.
+    pub counted: TimeRange,
+    /// How many there were in `baseline`.
     pub before: u64,
+    /// A time before it.
+    pub baseline: TimeRange,
     /// What they have in common, unlike others of the service.
     pub shared: Vec<SharedValue>,
     /// The query for its records.
     pub query: String,
 }
 
-/// The label of a service, and a shape.
-type Key = (Box<str>, Arc<str>);
+/// An episode of a pattern.
+struct Candidate<'a> {
+    service: &'a str,
+    pattern: &'a JoinedPattern,
+    /// All patterns of the service.
+    all: &'a [JoinedPattern],
+    episode: Episode,
+    bursts: Bursts,
+}
 
-/// How often a pattern was seen, and when. A cell occurs more than once when several senders have one label.
-#[derive(Debug, Default)]
-struct Seen(Vec<PatternCell>);
-
-/// The clearest new patterns, the earliest first.
+/// The clearest new patterns.
 pub(super) fn new_patterns(
     inquiry: &mut Inquiry<'_>,
     logs: &Snapshot,
-    logged: &Logged,
-) -> Result<Vec<NewPattern>, QueryError> {
+    course: &Course,
+    traces: &Sample,
+) -> Result<Vec<Found>, QueryError> {
     let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
-    let grid = inquiry.grid;
+    let (grid, logged) = (inquiry.grid, &course.logged);
     let grouping = PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell_of(time), only: None };
     let scan = count_patterns(logs, &trouble, inquiry.window(), grouping, inquiry.guard)?;
     if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(Vec::new());
     }
-    let mut all: HashMap<Key, Seen> = HashMap::new();
+    let mut by_service: BTreeMap<Box<str>, Vec<CountedPattern>> = BTreeMap::new();
     for counted in scan.outputs {
         let Some(service) = &counted.service else { continue };
-        all.entry((inquiry.names.label(service), counted.shape)).or_default().0.extend(counted.cells);
+        by_service.entry(inquiry.names.label(service)).or_default().push(counted);
     }
+    let joined = by_service.into_iter().map(|(service, shapes)| (service, join_patterns(shapes, inquiry.guard)));
+    let joined: Vec<(Box<str>, Vec<JoinedPattern>)> = joined.collect();
     // A count is compared with elapsed time.
     let weight = |(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight_of(cell) } else { 0 };
-    let without_records: Vec<Cell> =
-        logged.cells.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
-    let mut fresh: Vec<(i64, Episode, &Key, &Seen, Bursts)> = Vec::new();
-    for (key, seen) in &all {
-        if let Err(stop) = inquiry.guard.spend(seen.0.len() * CELLS) {
+    // Where only trouble is logged, a calm time has spans and no records.
+    let troubles: u64 = joined.iter().flat_map(|(_, all)| all).map(|pattern| pattern.all.count()).sum();
+    let watched = if troubles >= logged.records { &course.heard[..] } else { &logged.cells[..] };
+    let without_records: Vec<Cell> = watched.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
+    let mut fresh: Vec<Candidate<'_>> = Vec::new();
+    for (service, all, pattern) in
+        joined.iter().flat_map(|(service, all)| all.iter().map(move |one| (service, all, one)))
+    {
+        if let Err(stop) = inquiry.guard.spend(pattern.all.cells.len() * CELLS) {
             inquiry.count(0, Some(stop.cut_short()?), Default::default());
             return Ok(Vec::new());
         }
         let mut cells = without_records.clone();
-        seen.0.iter().for_each(|times| cells[times.cell].bad += times.count);
+        pattern.all.cells.iter().for_each(|times| cells[times.cell].bad += times.count);
         let mut joined_until = 0;
-        for episode in episodes(&cells, inquiry.range_from()) {
-            if episode.from < joined_until {
+        for episode in episodes(&cells, inquiry.range_from(), LIKELIER_NEW) {
+            let is_new = within(pattern, 0..episode.from).next().is_none();
+            if episode.from < joined_until || (!is_new && episode.likelier < inquiry.likelier_min) {
                 continue;
             }
             let (episode, bursts) = with_recurrences(episode, &cells, grid);
             joined_until = episode.until;
-            let times = || seen.within(episode.from..episode.until);
             // It may have ended in the range's first cell, and yet before the range.
-            if times().all(|times| times.last < inquiry.request.range.start.0) {
-                continue;
+            if within(pattern, episode.from..episode.until).any(|times| times.last >= inquiry.request.range.start.0) {
+                fresh.push(Candidate { service, pattern, all, episode, bursts });
             }
-            let first = times().map(|times| times.first).min().unwrap_or_default();
-            fresh.push((first, episode, key, seen, bursts));
         }
     }
-    fresh.sort_by(|left, right| right.1.likelier.total_cmp(&left.1.likelier).then_with(|| left.2.cmp(right.2)));
+    fresh.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     inquiry.limit(&mut fresh);
-    fresh.sort_by_key(|(first, ..)| *first);
     let cell_width = grid.time_of(1).since(grid.time_of(0));
     let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
     let searched = Duration::try_from_secs_f64(busy_seconds * SEARCHED_RECORDS as f64 / logged.records as f64);
     let searched = searched.ok().filter(|_| logged.records > SEARCHED_RECORDS).unwrap_or(Duration::MAX);
-    let logs = SampledLogs { snapshot: logs, searched };
-    fresh
-        .into_iter()
-        .map(|(_, episode, key, seen, bursts)| described(inquiry, logs, (episode, bursts), key.clone(), seen))
-        .collect()
+    let mut found: Vec<Found> = Vec::new();
+    for candidate in fresh {
+        let Some(pattern) = described(inquiry, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
+        // Patterns that differ only far into a stack trace have one query.
+        let is_copy =
+            |known: &NewPattern| known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty();
+        if !found.iter().filter_map(Found::pattern).any(is_copy) {
+            let shapes = candidate.pattern.shapes.iter().map(|(shape, _)| shape_key(shape)).collect();
+            found.push(Found::of_lines(pattern, traces, &shapes));
+        }
+    }
+    Ok(found)
 }
 
 /// Where samples come from.
@@ -126,21 +158,23 @@ struct SampledLogs<'a> {
     searched: Duration,
 }
 
+/// `None` if its records are too few observations, or could not be counted.
 fn described(
     inquiry: &mut Inquiry<'_>,
     logs: SampledLogs<'_>,
-    (episode, bursts): (Episode, Bursts),
-    (service, shape): Key,
-    seen: &Seen,
-) -> Result<NewPattern, QueryError> {
-    let times = || seen.within(episode.from..episode.until);
+    candidate: &Candidate<'_>,
+) -> Result<Option<NewPattern>, QueryError> {
+    let Candidate { service, pattern, episode, bursts, .. } = *candidate;
+    let times = || within(pattern, episode.from..episode.until);
     let since = Timestamp(times().map(|times| times.first).min().unwrap_or_default());
     let last = Timestamp(times().map(|times| times.last).max().unwrap_or_default());
-    let during = TimeRange { start: since, end: Timestamp(last.0.saturating_add(1)) };
-    let records = times().map(|times| times.count).sum();
+    let counted = TimeRange { start: since, end: Timestamp(last.0.saturating_add(1)) };
+    let baseline = TimeRange { end: since, ..inquiry.window() };
+    let mut records: u64 = times().map(|times| times.count).sum();
+    let mut before: u64 = within(pattern, 0..episode.from).map(|times| times.count).sum();
     // A value that the newest of many records share may differ in earlier ones.
     let is_many = records > DURING_RECORDS as u64 || last.since(since) > logs.searched;
-    let stretches = if is_many { stretches_of(during) } else { vec![during] };
+    let stretches = if is_many { stretches_of(counted) } else { vec![counted] };
     // The searched time ends with a record of the pattern, so that one is found however rare they are.
     let searched = |stretch: TimeRange| {
         let last = times().map(|times| Timestamp(times.last)).filter(|last| stretch.contains(*last)).max();
@@ -148,66 +182,108 @@ fn described(
         end_of(TimeRange { end: end.map_or(stretch.end, |last| Timestamp(last.0 + 1)), ..stretch }, logs.searched)
     };
     let stretches: Vec<TimeRange> = stretches.into_iter().map(searched).collect();
-    let Sample { mut those, others, query } = sample(inquiry, logs, (&service, &shape), during, &stretches)?;
-    let message = alike(&shape, &those);
-    let shared = shared(&those, &others, &message);
-    Ok(NewPattern {
-        service,
-        pattern: shape.replace(PLACEHOLDER, "<_>").into(),
+    let Records { mut those, others, query, is_exact } = sample(inquiry, logs, candidate, counted, &stretches)?;
+    // Without traces, one stall may log for seconds. A message that was never seen is evidence in each of them.
+    let untraced =
+        |record: &Record| if before == 0 { record.position.time.0.cast_unsigned() / 1_000_000_000 } else { 0 };
+    let trace_of = |record: &Record| record.trace_id.map_or(untraced(record), |id| shape_key(&id.to_string()));
+    let moments = observations(those.iter().map(|record| (trace_of(record), record.position.time.0)));
+    // The newest records of a flood are all of one moment, but each stretch shows another.
+    let moments = (moments as f64 * records as f64 / those.len().max(1) as f64).min(records as f64);
+    let is_error = those.iter().any(|record| record.severity.level() >= Some(Level::Error));
+    let least = if before == 0 && is_error { LIKELIER_NEW } else { inquiry.likelier_min };
+    if moments < BAD_MIN as f64 || episode.likelier * moments / (records as f64) < least {
+        return Ok(None);
+    }
+    if !is_exact {
+        let mut count = |range| count_matches(inquiry, logs.snapshot, &query, range);
+        let Some((during, earlier)) = count(counted)?.zip(count(baseline)?) else { return Ok(None) };
+        (records, before) = (during.0, earlier.0);
+    }
+    let message = alike(pattern, &those);
+    Ok(Some(NewPattern {
+        id: String::new(),
+        incident: String::new(),
+        is_error,
+        service: service.into(),
+        pattern: pattern.all.shape.replace(PLACEHOLDER, "<_>").into(),
+        shared: shared(&those, &others, &message),
         message,
         record: (!those.is_empty()).then(|| those.swap_remove(0)),
         since,
         until: Some(last).filter(|_| !inquiry.goes_on(episode, (since, last), records, bursts)),
         records,
-        before: seen.within(0..episode.from).map(|times| times.count).sum(),
-        shared,
+        counted,
+        before,
+        baseline,
         query,
-    })
+    }))
 }
 
 /// Records of a pattern and others of its service, the newest first.
-struct Sample {
+struct Records {
     those: Vec<Record>,
     others: Vec<Record>,
     /// The query for the pattern's records.
     query: String,
+    /// It finds no others.
+    is_exact: bool,
 }
 
 fn sample(
     inquiry: &mut Inquiry<'_>,
     logs: SampledLogs<'_>,
-    (service, shape): (&str, &str),
+    candidate: &Candidate<'_>,
     during: TimeRange,
     stretches: &[TimeRange],
-) -> Result<Sample, QueryError> {
-    let (of_service, of_shape) = (of_service(service), of_shape(shape));
+) -> Result<Records, QueryError> {
+    let (of_service, texts) = (of_service(candidate.service), texts_of(&candidate.pattern.all.shape));
+    let shapes: HashSet<&str> = candidate.pattern.shapes.iter().map(|(shape, _)| &**shape).collect();
+    let has_all = |shape: &str, texts: &[String]| {
+        let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+        texts.iter().all(|text| shape.contains(&text.to_lowercase()))
+    };
+    let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
+    let similar: Vec<&JoinedPattern> =
+        others.filter(|other| other.shapes.iter().any(|(shape, _)| has_all(shape, &texts))).collect();
+    let excluded = similar.iter().map(|other| texts_of(&other.all.shape));
+    let excluded: Vec<Vec<String>> =
+        excluded.filter(|texts| !shapes.iter().any(|shape| has_all(shape, texts))).take(EXCLUDED_MAX).collect();
     let before = TimeRange { start: inquiry.window().start, end: during.start };
-    let mut fetch = |query_text: &str, range, limit, is_wanted: bool| -> Result<Vec<Record>, QueryError> {
+    let mut splitter = Splitter::new();
+    let mut fetch = |query_text: &str, range, limit| -> Result<(Vec<Record>, Vec<Record>), QueryError> {
         let filter = inquiry.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
-        let mut records = inquiry.newest(logs.snapshot, filter, range, limit)?.records;
-        let mut splitter = Splitter::new();
-        records.retain(|record| is_of_shape(&mut splitter, record, shape) == is_wanted);
-        Ok(records)
+        let records = inquiry.newest(logs.snapshot, filter, range, limit)?.records.into_iter();
+        Ok(records.partition(|record| {
+            let text = record.message();
+            shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
+        }))
     };
-    let mut fetch_over_time = |query_text: &str| -> Result<Vec<Record>, QueryError> {
-        let mut records = Vec::new();
+    let in_field = |field: &str| {
+        let excluded = excluded.iter().map(|texts| format!(" NOT ({})", of_texts(field, texts)));
+        format!("{of_service} {TROUBLE} {}{}", of_texts(field, &texts), excluded.collect::<String>())
+    };
+    // A record may have no body, and a search in a map or list does not see its text form.
+    let queries = [in_field("body"), in_field("message"), format!("{of_service} {TROUBLE}")];
+    let mut found =
+        Records { those: Vec::new(), others: Vec::new(), query: String::new(), is_exact: similar.is_empty() };
+    for query in queries {
         for stretch in stretches {
-            records.extend(fetch(query_text, *stretch, DURING_RECORDS / stretches.len(), true)?);
+            let (those, strays) = fetch(&query, *stretch, DURING_RECORDS / stretches.len())?;
+            // The fields of a structured line may have the words too.
+            found.is_exact &= strays.is_empty() && those.iter().all(|record| record.own_message().is_none());
+            found.those.extend(those);
         }
-        Ok(records)
-    };
-    let mut query = format!("{of_service} {TROUBLE} {of_shape}");
-    let mut those = fetch_over_time(&query)?;
-    if those.is_empty() {
-        // A search in a map or list does not see its text form. The query for all trouble of the service includes these
-        // records.
-        query = format!("{of_service} {TROUBLE}");
-        those = fetch_over_time(&query)?;
+        found.query = query;
+        if !found.those.is_empty() {
+            break;
+        }
+        found.is_exact = false;
     }
     let [before, during] = [before, during].map(|range| end_of(range, logs.searched.saturating_mul(2)));
-    let mut others = fetch(&of_service, before, SAMPLE_RECORDS, false)?;
-    others.extend(fetch(&format!("{of_service} NOT ({of_shape})"), during, DURING_RECORDS, false)?);
-    Ok(Sample { those, others, query })
+    found.others = fetch(&of_service, before, SAMPLE_RECORDS)?.1;
+    found.others.extend(fetch(&format!("{of_service} NOT ({})", of_texts("body", &texts)), during, DURING_RECORDS)?.1);
+    Ok(found)
 }
 
 /// The last part of a range, of at most this length.
@@ -226,13 +302,13 @@ fn stretches_of(range: TimeRange) -> Vec<TimeRange> {
         .collect()
 }
 
-fn is_of_shape(splitter: &mut Splitter, record: &Record, shape: &str) -> bool {
-    let text = record.message();
-    splitter.split(&text).map_or(&*text, |split| split.shape) == shape
+/// The pattern with each variable that is the same in all records. One that joins shapes shows none.
+fn alike(pattern: &JoinedPattern, records: &[Record]) -> String {
+    let (shape, records) = (&*pattern.all.shape, if pattern.shapes.len() == 1 { records } else { &[] });
+    with_shared_variables(shape, records)
 }
 
-/// The shape with each variable that is the same in all records.
-fn alike(shape: &str, records: &[Record]) -> String {
+fn with_shared_variables(shape: &str, records: &[Record]) -> String {
     let mut splitter = Splitter::new();
     let mut common: Option<Vec<Option<String>>> = None;
     for record in records {
@@ -256,10 +332,8 @@ fn alike(shape: &str, records: &[Record]) -> String {
     message
 }
 
-impl Seen {
-    fn within(&self, cells: Range<usize>) -> impl Iterator<Item = &PatternCell> {
-        self.0.iter().filter(move |times| cells.contains(&times.cell))
-    }
+fn within(pattern: &JoinedPattern, cells: Range<usize>) -> impl Iterator<Item = &PatternCell> {
+    pattern.all.cells.iter().filter(move |times| cells.contains(&times.cell))
 }
 
 #[cfg(test)]

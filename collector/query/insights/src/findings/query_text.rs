@@ -22,6 +22,11 @@ pub(crate) fn equals(field: &str, value: &str) -> String {
     format!("{field}={}", word(value))
 }
 
+/// `field:"text"`, which matches a part of the value.
+pub(super) fn phrase(field: &str, text: &str) -> String {
+    format!("{field}:{}", quoted(text))
+}
+
 /// `field=value`, or `field in (…)` for several.
 pub(super) fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
     let only = values.len() == 1;
@@ -43,6 +48,17 @@ fn quoted(text: &str) -> String {
 
 /// The messages of a shape: the text between its variables, piece by piece.
 pub(crate) fn of_shape(shape: &str) -> String {
+    of_texts("body", &texts_of(shape))
+}
+
+/// The records whose field has all these texts.
+pub(super) fn of_texts(field: &str, texts: &[String]) -> String {
+    let phrases: Vec<String> = texts.iter().map(|text| phrase(field, text)).collect();
+    if phrases.is_empty() { format!("{field}:*") } else { phrases.join(" ") }
+}
+
+/// The texts between the variables of a shape that a query names.
+pub(super) fn texts_of(shape: &str) -> Vec<String> {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.
@@ -57,13 +73,13 @@ pub(crate) fn of_shape(shape: &str) -> String {
         }
         if text.chars().any(char::is_alphabetic) {
             left = left.saturating_sub(text.chars().count());
-            pieces.push(format!("body:{}", quoted(&text)));
+            pieces.push(text);
         }
         if left == 0 {
             break;
         }
     }
-    if pieces.is_empty() { "body:*".to_owned() } else { pieces.join(" ") }
+    pieces
 }
 
 #[cfg(test)]

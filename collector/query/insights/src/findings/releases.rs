@@ -45,6 +45,8 @@ pub(super) struct Course {
     /// been there long before.
     pub(super) releases: Vec<Release>,
     pub(super) logged: Logged,
+    /// The cells that have a log record or a span of any sender.
+    pub(super) heard: [bool; CELLS],
 }
 
 /// The log records of all senders.
@@ -61,7 +63,8 @@ pub(super) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapsho
     let mut senders = Senders::new();
     let scanned = inquiry.scanned;
     let logged = Logged { cells: add_senders(inquiry, logs, &mut senders)?, records: inquiry.scanned - scanned };
-    add_senders(inquiry, spans, &mut senders)?;
+    let traced = add_senders(inquiry, spans, &mut senders)?;
+    let heard = std::array::from_fn(|cell| logged.cells[cell] || traced[cell]);
     inquiry.names = senders.keys().map(|(service, _)| service).collect();
     let mut first = First::new();
     for ((service, version), time) in senders {
@@ -70,7 +73,7 @@ pub(super) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapsho
     }
     // What ran all along is seen soon.
     let seen_late = inquiry.grid.time_of(SOON).0;
-    Ok(Course { releases: later_ones(&first, seen_late), logged })
+    Ok(Course { releases: later_ones(&first, seen_late), logged, heard })
 }
 
 /// When each version of a service was first seen in a range. `None` stands for its records without a version.

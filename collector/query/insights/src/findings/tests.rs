@@ -1,4 +1,10 @@
+mod causes;
+mod life;
+mod numbers;
+mod recorded;
+mod scene;
 mod sidecars;
+mod stops;
 mod tenants;
 
 use super::*;
@@ -39,7 +45,7 @@ fn spans_from(first: i64, outcome: impl Fn(i64) -> (bool, i64)) -> Snapshot {
         let mut add = |record: Record, is_failed: bool| {
             let mut record = if is_failed { failed(record) } else { record };
             let mut id = [0; 16];
-            id[..8].copy_from_slice(&(number + 1).to_be_bytes());
+            id[8..].copy_from_slice(&(number + 1).to_be_bytes());
             record.trace_id = model::TraceId::new(id);
             all.push(record);
         };
@@ -86,7 +92,7 @@ fn last_hour() -> FindingsRequest {
 }
 
 fn run_query(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
-    let result = findings(logs, spans, &last_hour(), &unlimited_guard()).unwrap();
+    let result = findings(FindingsSources::of(logs, spans), &last_hour(), &unlimited_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result
 }
@@ -168,14 +174,15 @@ fn a_new_message_that_is_a_map_is_found_by_the_trouble_of_its_service() {
     store.append(vec![new_logs(1, &all, None)]);
     let result = run_query(&store.snapshot(TENANT), &spans(|_| (false, 5)));
     let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
-    assert_eq!((&*pattern.query, pattern.records), ("service=pay level>=warn", 25));
+    assert_eq!(pattern.records, 25);
+    assert_eq!(scene::matches(&store.snapshot(TENANT), &pattern.query, pattern.counted).len(), 25);
     assert!(pattern.record.is_some() && pattern.message.contains("charge … failed"), "{pattern:#?}");
 }
 
 /// What a query about the last hour finds at a moment.
 fn run_query_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let range = TimeRange { start: Timestamp(now - 60 * MINUTE), end: Timestamp(now + 1) };
-    findings(logs, spans, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap()
+    findings(FindingsSources::of(logs, spans), &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap()
 }
 
 #[test]
@@ -204,7 +211,7 @@ fn what_ended_before_the_range_is_left_out() {
     let logs = logs(|number| (80..90).contains(&number).then(|| "disk full".to_owned()));
     let found_from = |start: i64| {
         let request = FindingsRequest { range: TimeRange { start: Timestamp(start), end: NOW }, limit: 10 };
-        let result = findings(&logs, &spans, &request, &unlimited_guard()).unwrap();
+        let result = findings(FindingsSources::of(&logs, &spans), &request, &unlimited_guard()).unwrap();
         (result.faults.len(), result.patterns.len())
     };
     assert_eq!(found_from(minute(89)), (1, 1));
@@ -220,7 +227,7 @@ fn with_breaker() -> Snapshot {
         let mut add = |record: Record| {
             let mut record = if fails { failed(record) } else { record };
             let mut id = [0; 16];
-            id[..8].copy_from_slice(&(number + 1).to_be_bytes());
+            id[8..].copy_from_slice(&(number + 1).to_be_bytes());
             record.trace_id = model::TraceId::new(id);
             all.push(record);
         };
@@ -259,7 +266,7 @@ fn a_fault_that_hits_many_operations_does_not_hide_a_smaller_one_elsewhere() {
         let (service, fails_from) = if operation < 50 { ("shop", 180) } else { ("mail", 228) };
         let record = span(service, &format!("GET /{operation}"), (1, 1, 0), minute(0) + number * MINUTE / 2, 5);
         let trace_id =
-            model::TraceId::new((u128::from(operation) << 64 | u128::from((number + 1).cast_unsigned())).to_be_bytes());
+            model::TraceId::new((u128::from(operation) << 32 | u128::from((number + 1).cast_unsigned())).to_be_bytes());
         all.push(Record { trace_id, ..if number >= fails_from { failed(record) } else { record } });
     }
     let found = run_query(&logs(|_| None), &stored(&all));
@@ -277,7 +284,7 @@ fn nothing_is_called_new_because_the_time_was_too_short_to_read_what_is_old() {
     let (logs, spans) =
         (logs(|number| (number >= 95).then(|| "disk full".to_owned())), spans(|minute| (minute >= 91, 5)));
     for looks in 0..40 {
-        let result = findings(&logs, &spans, &last_hour(), &guard_of(looks, 1 << 40)).unwrap();
+        let result = findings(FindingsSources::of(&logs, &spans), &last_hour(), &guard_of(looks, 1 << 40)).unwrap();
         assert!(result.cut_short.is_some() || result.faults.len() == 1, "{looks}: {result:#?}");
         assert!(result.faults.len() <= 1 && result.patterns.len() <= 1, "{looks}: {result:#?}");
     }
@@ -299,5 +306,5 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
         all.extend(exported.map(|record| if number > 13 { failed(record) } else { record }));
     }
     let result = run_query(&logs(|_| None), &stored(&all));
-    assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"]);
+    assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"; 2]);
 }

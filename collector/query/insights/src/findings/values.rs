@@ -8,11 +8,12 @@
 //! of that work counts.
 
 use super::Inquiry;
-use super::described::{Evidence, described, figures_of, sample};
+use super::described::{Evidence, described, measure_episode, sample};
 use super::draft::Draft;
 use super::episodes::{Cell, Episode, is_apart};
-use super::faults::{Fault, Only};
-use super::measured::{Measure, measure};
+use super::fault::{Fault, Only};
+use super::incidents::Found;
+use super::measured::measure;
 use super::messages::end_of;
 use super::shared::{SAMPLE_RECORDS, text_of};
 use executor::QueryError;
@@ -56,11 +57,11 @@ pub(super) fn faults_by_value(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
-) -> Result<Vec<Fault>, QueryError> {
+) -> Result<Vec<Found>, QueryError> {
     for work in [draft].into_iter().chain(&draft.requests) {
         let work =
             Draft { episode: draft.episode, bursts: draft.bursts, has_failures: draft.has_failures, ..work.clone() };
-        let (during, query_text) = (inquiry.times_of(work.episode), work.query_text());
+        let (during, query_text) = (inquiry.times_of(work.episode), evidence.courses.query_of(&work.operations));
         let (bad, good) = work.bad_and_good(&query_text);
         let those = sample(inquiry, evidence, &bad, during, SAMPLE_RECORDS)?;
         if those.len() < SUGGESTING_MIN {
@@ -76,11 +77,11 @@ pub(super) fn faults_by_value(
             found.extend(confirmed(inquiry, evidence, &work, suspect)?);
             // One order that keeps failing is not a fault of its tenant.
             if found.is_empty() && suspect.is_id && suspect.of_bad > 50 {
-                return Ok(found);
+                return Ok(Vec::new());
             }
         }
         if !found.is_empty() {
-            return Ok(found);
+            return Ok(found.into_iter().map(|fault| work.found(evidence.sample, fault)).collect());
         }
     }
     Ok(Vec::new())
@@ -128,43 +129,39 @@ fn confirmed(
 ) -> Result<Option<Fault>, QueryError> {
     let has_value = Filter::Equals { field: Field::Attribute(suspect.field.into()), value: (*suspect.value).into() };
     let Some(condition) = search_lang::render(&has_value, Signal::Spans) else { return Ok(None) };
-    let all = work.query_text();
+    let all = evidence.courses.query_of(&work.operations);
     let (with, without) = (format!("{all} {condition}"), format!("{all} NOT {condition}"));
     let Some(episode) = episode_of(inquiry, evidence, work, &with, suspect)? else { return Ok(None) };
     let work = &Draft { episode, ..work.clone() };
-    let (window, during) = (inquiry.window(), inquiry.times_of(episode));
-    let before = TimeRange { end: during.start, ..window };
+    let window = inquiry.window();
     let counted = evidence.searched.saturating_mul(COUNTED_SEARCHES);
-    let (before, recent) = (end_of(before, counted), end_of(during, counted));
-    let mut count = |query_text: &str, over: TimeRange| {
-        measure(
-            inquiry,
-            evidence.spans,
-            (work.reporter(), query_text),
-            Measure { over, ..work.measure(during, window) },
-        )
+    let evidence = Evidence { searched: counted, ..evidence };
+    let over = TimeRange { end: inquiry.times_of(episode).end, ..window };
+    let Some((fault, own)) = measure_episode(inquiry, evidence, work, &with, over)? else { return Ok(None) };
+    let (during, recent) = (own.counted, end_of(own.counted, counted));
+    let mut count = |query_text: &str, during: TimeRange| {
+        let fault = work.fault(evidence.courses, query_text, during.start);
+        Ok::<_, QueryError>(measure(inquiry, evidence, &fault, during, during)?.map(|measured| measured.during))
     };
-    let Some(own) = count(&with, TimeRange { start: before.start, ..during })? else { return Ok(None) };
     let Some(others) = count(&without, recent)? else { return Ok(None) };
-    let past = match own.outside {
-        Cell { all: 0, .. } if suspect.is_of_resource => {
-            count(&all, before)?.map_or_else(Cell::default, |all| all.outside)
-        }
+    let past = match own.before.cell() {
+        Cell { all: 0, .. } if suspect.is_of_resource => count(&all, own.baseline)?.unwrap_or_default().cell(),
         past => past,
     };
     // The two may have been counted over different times.
     let rate = |spans: Cell, range: TimeRange| spans.all as f64 / range.end.since(range.start).as_secs_f64();
-    let (own_rate, other_rate) = (rate(own.within, during), rate(others.within, recent));
+    let within = own.during.cell();
+    let (own_rate, other_rate) = (rate(within, during), rate(others.cell(), recent));
     let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
-        && own.within.bad * 100 >= own.within.all * BAD_SHARE_MIN
-        && own.times().is_some_and(|(first, last)| last.since(first) >= LASTS_MIN)
-        && is_apart(own.within, past)
-        && is_apart(own.within, others.within);
+        && within.bad * 100 >= within.all * BAD_SHARE_MIN
+        && during.end.min(inquiry.times_of(episode).end).since(during.start) >= LASTS_MIN
+        && is_apart(within.divided_by(work.per_trace), past.divided_by(work.per_trace))
+        && is_apart(within.divided_by(work.per_trace), others.cell().divided_by(work.per_trace));
     if !is_fault {
         return Ok(None);
     }
-    let only = Only { field: suspect.field.into(), value: suspect.value.clone(), others: figures_of(&others.during) };
-    Ok(described(inquiry, evidence, work, &with, &own)?.map(|fault| Fault { only: Some(only), ..fault }))
+    let only = Some(Only { field: suspect.field.into(), value: suspect.value.clone(), others: others.figures() });
+    described(inquiry, evidence, work, Fault { only, ..fault }, own)
 }
 
 /// Fits the work's episode to the spans with a value, whose edges are sharper. `None` if they are not worth counting,
@@ -177,15 +174,16 @@ fn episode_of(
     suspect: &Suspect<'_>,
 ) -> Result<Option<Episode>, QueryError> {
     let (grid, window, during) = (inquiry.grid, inquiry.window(), inquiry.times_of(work.episode));
-    let are_bad = |records: &[Record]| records.iter().filter(|record| work.is_bad(record)).count() * 2 > records.len();
+    let are_bad =
+        |records: &[Record]| records.iter().filter(|record| work.is_bad_record(record)).count() * 2 > records.len();
     let cell_of = |record: &Record| grid.cell_of(record.position.time.0);
     let earlier = sample(inquiry, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
-    let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad(record)).count());
+    let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad_record(record)).count());
     if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
         return Ok(None);
     }
     let later = sample(inquiry, evidence, query_text, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
-    let last = later.iter().find(|record| work.is_bad(record)).filter(|_| are_bad(&later));
+    let last = later.iter().find(|record| work.is_bad_record(record)).filter(|_| are_bad(&later));
     Ok(Some(Episode {
         from: begun.last().and_then(cell_of).unwrap_or(work.episode.from),
         until: last.and_then(cell_of).map_or(work.episode.until, |cell| cell + 1),

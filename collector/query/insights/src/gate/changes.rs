@@ -7,10 +7,10 @@ use std::time::Duration;
 use text_index::PLACEHOLDER;
 
 /// Failures matter from twice the old share, and half a percentage point more.
-pub(super) const FAILURE_MARGIN: (f64, f64) = (2.0, 0.005);
+pub(crate) const FAILURE_MARGIN: (f64, f64) = (2.0, 0.005);
 /// A duration matters if one of these quantiles grows by its factor, and by [`SLOWER_NANOS_MIN`].
-pub(super) const SLOWER_MARGINS: [(f64, f64); 3] = [(0.5, 1.5), (0.9, 2.0), (0.99, 3.0)];
-pub(super) const SLOWER_NANOS_MIN: i64 = 10_000_000;
+pub(crate) const SLOWER_MARGINS: [(f64, f64); 3] = [(0.5, 1.5), (0.9, 2.0), (0.99, 3.0)];
+pub(crate) const SLOWER_NANOS_MIN: i64 = 10_000_000;
 /// A message matters from five times its old rate, and once more in 200 requests.
 const MESSAGE_MARGIN: (f64, f64) = (5.0, 0.005);
 /// A new call is a regression by itself if most requests make it this often.
@@ -21,6 +21,10 @@ const DETECTABLE: f64 = 0.05;
 const MISSED_SHARE: f64 = 0.25;
 /// After a full rollout, a rate of requests below this part of the old one may be the version's fault.
 const RATE_PART_MIN: f64 = 0.25;
+/// An operation is fixed if this share of its requests has stopped failing.
+const FIXED_SHARE: f64 = 0.25;
+/// The end of the text about a new call that fails.
+const FAILING: &str = ", mostly failing";
 /// A large difference with this part of the evidence is too likely real to pass.
 const SUSPECT: f64 = 0.6;
 
@@ -29,7 +33,7 @@ const SUSPECT: f64 = 0.6;
 pub enum ChangeKind {
     /// The share of requests or calls that fail.
     Failures,
-    /// The share of calls that fail for a caller, while the service reports no failure.
+    /// The share of calls that fail for a caller, or their duration, while the service's own spans do not show it.
     Callers,
     /// How often a request makes a call.
     CallsPerRequest,
@@ -129,7 +133,56 @@ pub(super) fn has_enough_traffic(new: &Profile, old: &Profile) -> bool {
     let supposed = Count { seen: whole(all.seen as f64 * share), weight: all.weight * share };
     let evidence = Contrast::of([[Share { bad: supposed, all }, Share { bad, all: old_all }]]).evidence;
     // An old version that mostly failed leaves no room for a rise, and its fix must be able to pass.
-    evidence >= threshold(new) || (usual > 0.25 && all.seen.min(old_all.seen) >= 100)
+    let failed = Count::sum(new.of_role(StepRole::Request).map(|(_, tally)| tally.failed));
+    let fix = Contrast::of([[Share { bad, all: old_all }, Share { bad: failed, all }]]);
+    evidence >= threshold(new)
+        || (usual > 0.25 && all.seen.min(old_all.seen) >= 100)
+        || (fix.is_above(FAILURE_MARGIN.0, DETECTABLE) && fix.evidence >= threshold(new))
+}
+
+/// An operation that has stopped failing does the work that it used to break off: it takes longer and makes more calls. Its
+/// callers also stop retrying. None of that is a regression.
+pub(super) fn excuse_fixes(changes: &mut [Change], [new, old]: [&Profile; 2]) {
+    let failures = |side: &Profile, operation: Option<&str>| {
+        let tallies = || {
+            side.of_role(StepRole::Request).filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name))
+        };
+        Share {
+            bad: Count::sum(tallies().map(|(_, tally)| tally.failed)),
+            all: Count::sum(tallies().map(|(_, tally)| tally.all)),
+        }
+    };
+    let is_fixed = |operation: Option<&str>| {
+        let fix = Contrast::of([[failures(old, operation), failures(new, operation)]]);
+        let durations = |side: &Profile| {
+            let mut all = Histogram::new();
+            let own = side
+                .of_role(StepRole::Request)
+                .filter(|(step, _)| operation.is_none_or(|name| *step.operation == *name));
+            own.flat_map(|(_, tally)| &tally.nanos)
+                .for_each(|(nanos, count)| all.entry(*nanos).or_default().add(*count));
+            all
+        };
+        // The requests that used to succeed are at best the quickest of the new ones, and these must be as quick as before.
+        let medians = quantile(&durations(new), (1.0 - fix.new) / 2.0).zip(quantile(&durations(old), 0.5));
+        let is_as_quick = medians
+            .is_none_or(|(new, old)| (new as f64) < old as f64 * SLOWER_MARGINS[0].1 || new - old < SLOWER_NANOS_MIN);
+        fix.is_above(FAILURE_MARGIN.0, FIXED_SHARE) && fix.evidence >= threshold(new) && is_as_quick
+    };
+    for change in changes.iter_mut().filter(|change| matches!(change.effect, Effect::Worse | Effect::Unclear)) {
+        let is_more_work = match change.kind {
+            // A call that the old version completed too is no slower for having been fixed.
+            ChangeKind::Duration => change.peer.is_none(),
+            ChangeKind::CallsPerRequest => true,
+            ChangeKind::NewCall => !change.text.ends_with(FAILING),
+            ChangeKind::VanishedCall => change.operation.is_none(),
+            ChangeKind::Failures | ChangeKind::Callers | ChangeKind::Message => false,
+        };
+        if is_more_work && is_fixed(change.operation.as_deref()) {
+            change.effect = Effect::Neutral;
+            change.text += "; the old version failed there, and is no measure";
+        }
+    }
 }
 
 /// The work that the new side does not do. Requests that are never served leave no failed span, and neither do requests that
@@ -274,7 +327,7 @@ fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Op
         change.effect = Effect::Neutral;
     }
     let what = if is_reversed { "no longer called, was" } else { "new call," };
-    let failing = if fails { ", mostly failing" } else { "" };
+    let failing = if fails { FAILING } else { "" };
     change.text =
         format!("{}: {what} {calls} per request in {} of requests{failing}", title_of(step), percent(made.new));
     Some((change, made.evidence))

@@ -6,12 +6,13 @@ use super::evidence::{Contrast, Count, Share, clear_from};
 use super::profile::weight_of;
 use super::{Effort, Sources};
 use crate::findings::query_text::{is_meant, of_service};
-use crate::services::target_of;
+use crate::services::Answering;
 use crate::traffic::{Selection, Wanted, count};
 use executor::QueryError;
 use model::{Filter, ProxyRole, TimeRange};
 use record_store::traffic::{Durations, Relation};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// Another caller has the same trouble only if at least this part as many of its calls fail.
 const WITNESS_PART_MIN: f64 = 0.25;
@@ -31,9 +32,9 @@ struct Calls {
     durations: Durations,
 }
 
-/// The calls of a time, by callee and caller.
+/// The calls of a time, by callee and caller, and the durations of the service's own requests.
 #[derive(Debug, Default)]
-pub(super) struct Neighbours(BTreeMap<(Box<str>, Box<str>), Calls>);
+pub(super) struct Neighbours(BTreeMap<(Box<str>, Box<str>), Calls>, Durations);
 
 impl Neighbours {
     /// `service` keeps the name that the request gave it, with or without its namespace.
@@ -41,6 +42,7 @@ impl Neighbours {
         sources: Sources<'_>,
         service: &str,
         range: TimeRange,
+        answering: &mut Answering,
         effort: &mut Effort,
     ) -> Result<Neighbours, QueryError> {
         let selection = Selection { snapshot: sources.spans, filter: &Filter::All, range };
@@ -51,14 +53,21 @@ impl Neighbours {
         let own: BTreeSet<Box<str>> = senders.filter(|id| is_meant(id, service)).map(|id| names.label(id)).collect();
         let named = |label: Box<str>| if own.contains(&label) { service.into() } else { label };
         let mut all = Neighbours::default();
+        *answering = std::mem::take(answering).with(&traffic.counts, &names);
+        for (class, total) in traffic.counts.totals.iter() {
+            if classes[class].is_request() && is_meant(&classes[class].service, service) {
+                all.1.absorb(&total.durations);
+            }
+        }
         for (link, durations) in traffic.counts.calls.links() {
             let (call, result) = (&classes[link.parent], &classes[link.child]);
             let is_served = link.relation == Relation::Call;
             let callee = match is_served {
                 true => Some(names.label(&result.service)),
-                false => {
-                    target_of(&names, call).map(|(_, name)| name).filter(|_| link.relation == Relation::Unanswered)
-                }
+                false => answering
+                    .target_of(&names, call)
+                    .map(|(_, name)| name)
+                    .filter(|_| link.relation == Relation::Unanswered),
             };
             let Some(callee) = callee else { continue };
             let calls = all.0.entry((named(callee), named(names.label(&call.service)))).or_default();
@@ -122,6 +131,46 @@ impl Surroundings<'_> {
             })
         });
         changes.collect()
+    }
+
+    /// Callers that wait longer by more than the service's own spans explain, as with a full accept queue. While two versions
+    /// run, the calls cannot be assigned to one of them.
+    pub(super) fn waiting_callers(&self, is_beside: bool, clear: f64) -> Vec<Change> {
+        let clear = clear + (self.callers_of(self.service).count().max(1) as f64).ln();
+        let percentiles = |durations: &Durations| durations.percentiles([50, 90, 99]).map(Option::unwrap_or_default);
+        let [own_now, own_before] = self.times.each_ref().map(|time| percentiles(&time.1));
+        let waiting =
+            self.callers_of(self.service).filter(|(_, pair)| is_slower(*pair, clear)).filter_map(|(caller, pair)| {
+                let [now, before] = pair.map(|calls| percentiles(&calls.durations));
+                let is_unexplained = |at: &usize| {
+                    let more = now[*at] - before[*at];
+                    more >= before[*at].max(SLOWER_NANOS_MIN) && (own_now[*at] - own_before[*at]) * 2 < more
+                };
+                // A service without spans of its own is judged by its sidecar's.
+                let at = (0..now.len()).find(is_unexplained).filter(|_| self.times[0].1.count() > 0)?;
+                let [times_now, times_before] = &self.times;
+                let is_slow_too = |(key, calls): (&(Box<str>, Box<str>), &Calls)| {
+                    let is_other = *key.1 == *caller && *key.0 != *self.service;
+                    is_other && times_before.0.get(key).is_some_and(|earlier| is_slower([calls, earlier], clear))
+                };
+                let is_sure = !is_beside && !times_now.0.iter().any(is_slow_too);
+                let [new, old] = [now[at], before[at]].map(|nanos| Duration::from_nanos(nanos.unsigned_abs()));
+                Some(Change {
+                    kind: ChangeKind::Callers,
+                    effect: if is_sure { Effect::Worse } else { Effect::Unclear },
+                    operation: None,
+                    peer: Some(caller.into()),
+                    new: now[at] as f64,
+                    old: before[at] as f64,
+                    text: format!(
+                        "calls from {caller}: p{} is {new:?}, was {old:?}; the service's own spans do not show that",
+                        [50, 90, 99][at]
+                    ),
+                    query: format!("{} kind=client duration>={}ms", of_service(caller), new.as_millis()),
+                    is_own: false,
+                })
+            });
+        waiting.collect()
     }
 
     /// Whether the callee of a change may be its cause, and why.

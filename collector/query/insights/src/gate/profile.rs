@@ -154,7 +154,7 @@ fn add_requests(profile: &mut Profile, read: &Reader, names: &model::ServiceName
     let has_own = read.spans.iter().any(|span| classes[span.class].is_request());
     let is_request = |class: &SpanClass| if has_own { class.is_request() } else { class.is_inbound_request() };
     let is_call = |class: &SpanClass| match class.proxy {
-        None | Some(ProxyRole::Gateway) => class.kind.is_call(),
+        None | Some(ProxyRole::Gateway) => class.kind.is_call() && class.uncounted.is_none(),
         Some(ProxyRole::Outbound) => !has_own,
         Some(ProxyRole::Inbound) => false,
     };

@@ -24,6 +24,8 @@ struct Visit {
     name: &'static str,
     fails: bool,
     own_ms: i64,
+    /// How long `web` waits before `pay` takes the request.
+    wait_ms: i64,
     queries: u8,
     query_ms: i64,
     /// `report` calls the same database, and waits as long.
@@ -48,6 +50,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             name: "GET /",
             fails: false,
             own_ms: 20,
+            wait_ms: 0,
             queries: 1,
             query_ms: 5,
             has_witness: false,
@@ -72,7 +75,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
         };
         let took = (visit.own_ms + i64::from(visit.queries) * visit.query_ms) * MILLISECOND;
         let ended = |record| if visit.fails || !visit.is_served { failed(record) } else { record };
-        let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took));
+        let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took + visit.wait_ms * MILLISECOND));
         let mut made = vec![ended(with(call, "server.address", "pay"))];
         let result = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
         if visit.is_of_sidecar {
@@ -138,6 +141,22 @@ fn failures_delays_queries_and_messages_of_a_new_version_are_reported() {
     check(one_by_one, Verdict::Worse, &["GET / → postgresql SELECT: 8 calls per request at p50, was 1"]);
     let logs = |it: &mut Visit| it.message = (it.second >= 0 && it.number % 20 == 0).then_some("no rule for KRW");
     check(logs, Verdict::Worse, &["error logged 54 times, was 0: no rule for KRW"]);
+}
+
+#[test]
+fn a_wait_that_only_callers_see_is_reported() {
+    check(|it| it.wait_ms = if it.second < 0 { 0 } else { 2_000 }, Verdict::Worse, &["calls from web: p50 is 2."]);
+}
+
+#[test]
+fn a_release_that_fixes_a_fault_passes_although_it_does_more_work() {
+    let fixed = |it: &mut Visit| {
+        if it.second < 0 && it.number % 5 != 0 {
+            (it.fails, it.own_ms, it.queries) = (true, 1, 0);
+        }
+    };
+    let result = run_query(&fleet(fixed), &request());
+    assert_eq!(result.verdict, Verdict::NoWorse, "{result:#?}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Which service calls which, and what their proxies did.
 //!
 //! A call is the caller's span (client, producer); the span that serves it names it as its parent. A call that no span
-//! serves goes to the service at its address, or else to a database, a cache, a queue or an external server, according
+//! serves goes to the service at its address or to the one that answered there before, or else to a database, a cache, a queue or an external server, according
 //! to the caller's attributes. Messages go through their queue if either side names one, whether the consumer has its
 //! producer as its parent or as a link. Calls within a service are not edges, so a service and
 //! its sidecar are one node.
@@ -9,9 +9,11 @@
 //! Spans are paired by [`record_store::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::of`].
 
 use super::{Figures, ProxyFigures, Requests, ServicesRequest};
-use crate::traffic::{Counts, Wanted, count};
+use crate::limits::ANSWERING_LOOKBACK;
+use crate::traffic::{Counts, Selection, Wanted, count};
+use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{PeerKind, ProxyRefusal, ProxyRole, ServiceNames};
+use model::{Filter, PeerKind, ProxyRefusal, ProxyRole, ServiceNames, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,7 +119,19 @@ pub fn service_graph(
 ) -> Result<GraphResult, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
     let names = traffic.names(request.of(snapshot), guard);
-    let Graph { nodes, edges, queued: mut calls, .. } = Graph::of(&traffic.counts, &names);
+    let mut graph = Graph::of(&traffic.counts, &names, Answering::default());
+    // A service that has been down for the whole range looks like an outside server that fails.
+    let is_down = |((kind, _), tally): (&NodeKey, &Tally)| {
+        let figures = tally.requests.figures();
+        *kind == NodeKind::External && figures.errors * 2 > figures.requests
+    };
+    if request.range.start > Timestamp::MIN && graph.nodes.iter().any(is_down) {
+        let range =
+            TimeRange { start: request.range.start.saturating_sub(ANSWERING_LOOKBACK), end: request.range.start };
+        let earlier = count(Selection { snapshot, filter: &Filter::All, range }, Wanted::Calls, guard)?;
+        graph = Graph::of(&traffic.counts, &names, Answering::default().with(&earlier.counts, &names));
+    }
+    let Graph { nodes, edges, queued: mut calls, .. } = graph;
     let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
     for (pair, tally) in edges.iter().filter(|((from, to), _)| is_service(from) && is_service(to)) {
         *calls.entry(pair.clone()).or_default() += tally.requests.durations.count();
@@ -138,9 +152,40 @@ pub fn service_graph(
 
 type NodeKey = (NodeKind, Box<str>);
 
+/// The service that answers at each address; `None` where several do, as behind a gateway.
+#[derive(Debug, Default)]
+pub(crate) struct Answering(BTreeMap<Box<str>, Option<Box<str>>>);
+
+impl Answering {
+    /// Learns from the calls that were answered.
+    pub(crate) fn with(mut self, counts: &Counts, names: &ServiceNames) -> Answering {
+        for (link, _) in counts.calls.links().filter(|(link, _)| link.relation == Relation::Call) {
+            let (call, result) = (&counts.classes()[link.parent], &counts.classes()[link.child]);
+            if let Some((NodeKind::External, address)) = target_of(names, call).filter(|_| call.kind.is_call()) {
+                let service = names.label(&result.service);
+                self.0.entry(address).or_insert_with(|| Some(service.clone())).take_if(|known| *known != service);
+            }
+        }
+        self
+    }
+
+    /// Like [`target_of`], with the services that were learned.
+    pub(crate) fn target_of(&self, names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+        let (kind, name) = target_of(names, call)?;
+        let service = self
+            .0
+            .get(&name)
+            .cloned()
+            .flatten()
+            .filter(|service| kind == NodeKind::External && *service != names.label(&call.service));
+        Some(service.map_or((kind, name), |service| (NodeKind::Service, service)))
+    }
+}
+
 /// The counts of nodes and edges.
 pub(super) struct Graph<'a> {
     names: &'a ServiceNames,
+    answering: Answering,
     /// Services whose SDK states no namespace although its name needs one. Only their sidecars tell their requests apart.
     counted_by_sidecar: BTreeSet<Box<str>>,
     pub(super) nodes: BTreeMap<NodeKey, Tally>,
@@ -195,7 +240,8 @@ struct ProxyTally {
 }
 
 impl<'a> Graph<'a> {
-    pub(super) fn of(counts: &Counts, names: &'a ServiceNames) -> Graph<'a> {
+    /// `answering` is what is known from another time.
+    pub(super) fn of(counts: &Counts, names: &'a ServiceNames, answering: Answering) -> Graph<'a> {
         let classes = counts.classes();
         let passed_on = counts.calls.links().filter(|(link, _)| link.relation == Relation::Proxy);
         let passed_on = passed_on.map(|(link, _)| (&classes[link.parent], &classes[link.child]));
@@ -205,6 +251,7 @@ impl<'a> Graph<'a> {
         let counted_by_sidecar = labels.filter(|(proxy, service)| proxy != service).map(|(proxy, _)| proxy).collect();
         let mut graph = Graph {
             names,
+            answering: answering.with(counts, names),
             counted_by_sidecar,
             nodes: BTreeMap::new(),
             edges: BTreeMap::new(),
@@ -247,7 +294,7 @@ impl<'a> Graph<'a> {
         proxy.retries += if class.facts.is_retry { spans } else { AdjustedCount(0) };
         proxy.refuse(class, spans);
         if class.facts.refusal.is_some()
-            && let Some(target) = target_of(self.names, class)
+            && let Some(target) = self.answering.target_of(self.names, class)
         {
             self.edge(self.label(class), target).proxy().refuse(class, spans);
         }
@@ -258,7 +305,7 @@ impl<'a> Graph<'a> {
             return self.add_request_of_proxy(call, durations);
         }
         self.add_outbound(call, durations.count());
-        let Some(target) = target_of(self.names, call) else { return };
+        let Some(target) = self.answering.target_of(self.names, call) else { return };
         if target.0 != NodeKind::Service {
             self.nodes.entry(target.clone()).or_default().add_call(call, durations);
         }

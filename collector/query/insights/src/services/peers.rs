@@ -1,18 +1,45 @@
 //! Reads a span's peer from its record: a callee that sends no spans itself.
 
-use model::{PEER_KEYS, PROXY_KEYS, Peer, ProxyFacts, Record, Value};
+use model::{PEER_KEYS, PROXY_KEYS, Peer, PeerKind, ProxyFacts, ProxyRefusal, ProxyRole, Record, SpanKind, Value};
+use record_store::traffic::SpanClass;
+
+/// The attributes in which a proxy names the target of a request.
+const UPSTREAM_KEYS: [&str; 4] = ["upstream_cluster", "server.address", "http.authority", "http.host"];
 
 /// Attributes and their values.
 pub(crate) type NamedBy = Vec<(&'static str, Box<str>)>;
 
-/// The peer of a record, with the attributes that name it. As in the graph, those of its resource do not count.
-pub(crate) fn peer_of(record: &Record) -> Option<(Peer, NamedBy)> {
-    let own = |key: &str| record.attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| value.clone());
-    let found = PEER_KEYS.map(|key| own(key).and_then(text_of));
-    let mut rest = found.clone();
-    let peer = Peer::named_by(&mut rest)?;
-    let used = PEER_KEYS.into_iter().zip(found).zip(rest).filter(|(_, rest)| rest.is_none());
-    Some((peer, used.filter_map(|((key, value), _)| Some((key, value?))).collect()))
+/// The peer of a record. As in the graph, the attributes of its resource do not count.
+pub(crate) fn peer_of(record: &Record) -> Option<Peer> {
+    let text_of = |number: usize| match record.attributes.iter().find(|(name, _)| **name == *PEER_KEYS[number])? {
+        (_, Value::Str(text)) if !text.is_empty() => Some(text.clone()),
+        (_, Value::Int(port)) if Peer::is_numeric(number) => Some(port.to_string().into()),
+        _ => None,
+    };
+    Peer::named_by(&mut std::array::from_fn(text_of))
+}
+
+/// What the spans of a class call, or the queue that they read, with the attributes that name it.
+pub(crate) fn peer_of_class(class: &SpanClass) -> Option<(Peer, NamedBy)> {
+    let named = || {
+        let found = PEER_KEYS.map(|key| class.attribute(key).map(Box::from));
+        let mut rest = found.clone();
+        let peer = Peer::named_by(&mut rest)?;
+        let used = PEER_KEYS.into_iter().zip(found).zip(rest).filter(|(_, rest)| rest.is_none());
+        Some((peer, used.filter_map(|((key, value), _)| Some((key, value?))).collect()))
+    };
+    let upstream = || {
+        let named_by = UPSTREAM_KEYS.into_iter().find_map(|key| Some((key, class.attribute(key)?.into())));
+        Some((Peer { kind: PeerKind::External, name: class.facts.upstream.clone()? }, named_by.into_iter().collect()))
+    };
+    match class.proxy {
+        None if class.kind == SpanKind::Consumer => named().filter(|(peer, _)| peer.kind == PeerKind::Queue),
+        None => named(),
+        Some(ProxyRole::Inbound) => None,
+        // A request that has no route names any host that its client made up.
+        Some(_) if class.facts.refusal == Some(ProxyRefusal::NoRoute) => None,
+        Some(role) => upstream().or_else(|| named().filter(|_| class.kind.is_call() || role == ProxyRole::Outbound)),
+    }
 }
 
 /// What a record says about its request, if it is the span of a proxy.
@@ -22,11 +49,4 @@ pub(crate) fn proxy_facts_of(record: &Record) -> ProxyFacts {
         record.attributes.iter().find(|(name, _)| **name == *key).inspect(|(_, value)| value.plain_text(text));
     }
     ProxyFacts::of(&texts.each_ref().map(String::as_str))
-}
-
-fn text_of(value: Value) -> Option<Box<str>> {
-    match value {
-        Value::Str(text) if !text.is_empty() => Some(text),
-        _ => None,
-    }
 }

@@ -136,7 +136,8 @@ fn shown(result: &PatternsResult) -> String {
 
 fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::FindingsResult {
     let spans = RecordStore::new(Signal::Spans).snapshot(TENANT);
-    findings(logs, &spans, &FindingsRequest { range, limit: 3 }, &unlimited_guard()).unwrap()
+    findings(crate::FindingsSources::of(logs, &spans), &FindingsRequest { range, limit: 3 }, &unlimited_guard())
+        .unwrap()
 }
 
 fn index_files(disk: &FaultyDisk) -> Vec<PathBuf> {
@@ -251,7 +252,8 @@ fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     store.seal_all().unwrap();
     let snapshot = store.snapshot(TENANT);
     let result = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &unlimited_guard());
-    assert_eq!((result.work.groups_counted, result.matched, result.has_more), (0, 4_000, true));
+    assert_eq!((result.work.groups_counted, result.matched, result.has_more), (0, 4_000, false));
+    assert_eq!(result.patterns.len(), 1, "their shapes are joined");
     let guard = guard_of(1 << 30, 400_000);
     assert_eq!(patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));
     assert!(guard.reserve(400_000).is_ok());

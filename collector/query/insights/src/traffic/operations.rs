@@ -3,7 +3,7 @@
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
-use model::{Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
+use model::{AddedAttribute, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
 use record_store::RecordColumns;
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
 use std::collections::BTreeSet;
@@ -21,6 +21,11 @@ impl OperationTables {
         OperationTables { filter, verdicts: Vec::new() }
     }
 
+    /// Whether summaries can answer the filter at all.
+    pub(crate) fn can_answer(&self) -> bool {
+        is_about_classes(&self.filter)
+    }
+
     /// The totals of the matching classes of a piece; `None` when its spans must be read instead. `service` is the label
     /// that the filter asks for, and `classes` is the same in every call.
     pub(crate) fn read(
@@ -30,7 +35,7 @@ impl OperationTables {
         classes: &mut Classes,
         guard: &QueryGuard,
     ) -> Result<Option<Vec<(u32, Total)>>, Stop> {
-        if !is_about_classes(&self.filter) || service.len() >= KEY_TEXT_BYTES_MAX - 3 {
+        if !self.can_answer() || service.len() >= KEY_TEXT_BYTES_MAX - 3 {
             return Ok(None);
         }
         // A label is a name, which may have dots itself, followed by namespaces.
@@ -80,6 +85,7 @@ fn is_about_classes(filter: &Filter) -> bool {
     uses_only(filter, &|field| match field {
         Field::Service | Field::Body | Field::Record(RecordField::Kind | RecordField::Name) => true,
         Field::Attribute(key) if PEER_KEYS.contains(&&**key) => is_call && !Peer::is_particular(key),
+        Field::Attribute(key) if **key == *AddedAttribute::Uncounted.key() => is_call,
         Field::Attribute(key) => **key == *PROXY_ROLE_KEY || (is_proxy && PROXY_KEYS.contains(&&**key)),
         _ => false,
     })

@@ -43,9 +43,21 @@ impl<'a> SpanReader<'a> {
         }
     }
 
-    /// What a caller's span says about the callee.
+    /// What a caller's span says about the callee; `None` if it is not counted as a call.
     pub(super) fn peer(&self, row: usize) -> Option<Peer> {
-        Peer::named_by(&mut self.texts(row, &self.peer_keys).map(|text| (!text.is_empty()).then(|| text.into())))
+        if AddedAttributes(self.batch.spans.added[row]).has(AddedAttribute::Uncounted) {
+            return None;
+        }
+        let (texts, rows) = (self.texts(row, &self.peer_keys), &self.batch.attributes);
+        let mut found = texts.map(|text| (!text.is_empty()).then(|| text.into()));
+        for entry in if Peer::ignores_port(&texts) { 0..0 } else { rows.entries(row) } {
+            if let Some(number) = self.peer_keys[rows.key[entry] as usize].filter(|number| Peer::is_numeric(*number))
+                && rows.kind[entry] == ValueKind::Int
+            {
+                found[number] = Some(rows.bits[entry].to_string().into());
+            }
+        }
+        Peer::named_by(&mut found)
     }
 
     /// How many spans a span stands for.
@@ -77,7 +89,7 @@ impl<'a> SpanReader<'a> {
     #[inline]
     fn added(&self, row: usize, wanted: AddedAttribute) -> Option<&'a str> {
         let added = AddedAttributes(self.batch.spans.added[row]);
-        if added.with(wanted) != added {
+        if !added.has(wanted) {
             return None;
         }
         let (rows, from_end) = (&self.batch.attributes, added.iter().skip_while(|other| *other != wanted).count());

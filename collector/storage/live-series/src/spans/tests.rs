@@ -166,7 +166,10 @@ fn services_of_one_name_in_two_namespaces_have_series_of_their_own() {
     let mut got: Vec<String> = fleet.samples("traces_spanmetrics_calls_total").iter().map(|line| short(line)).collect();
     got.sort();
     // The first span came while there was only one service of that name.
-    assert_eq!(got, ["calls admin cart.admin a 2", "calls shop cart a 1", "calls shop cart.shop SPAN_KIND_CLIENT a 1"]);
+    assert_eq!(
+        got,
+        ["calls admin cart.admin a 2", "calls false shop cart.shop SPAN_KIND_CLIENT a 1", "calls shop cart a 1"]
+    );
     assert_eq!(short(&fleet.samples("traces_service_graph_request_total")[0]), "request cart.shop cart.admin 1");
 }
 

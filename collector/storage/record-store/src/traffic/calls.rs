@@ -160,7 +160,7 @@ impl Calls {
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
-            let is_call = of.kind.is_call() || of.proxy.is_some();
+            let is_call = (of.kind.is_call() && of.uncounted.is_none()) || of.proxy.is_some();
             if is_first_share && is_call && !(own.is_some() && awaits_callee(of)) {
                 self.count(Link::single(Relation::Unanswered, class), nanos);
             }
@@ -292,8 +292,8 @@ fn calls_storage(span: &SpanClass) -> bool {
     span.has_peer(PeerKind::Database) || span.has_peer(PeerKind::Cache)
 }
 
-/// The distinct keys of the spans that a list of links names.
-fn linked_keys(links: &str) -> Vec<u64> {
+/// The distinct keys of the spans that the text form of a list of links names; see [`key_of`].
+pub fn linked_keys(links: &str) -> Vec<u64> {
     let Some(Value::Array(links)) = Value::parse_text_form(links) else { return Vec::new() };
     let key = |link: &Value| {
         let Value::Map(fields) = link else { return None };
@@ -322,7 +322,7 @@ pub(super) fn is_gateway_call(span: &SpanClass) -> bool {
 /// Tells a span from all others by the second half of its trace id, which is random even where ids have only 64 bits, and
 /// by its own id. `None` without an id. Keys are stored, so this mix (the finalizer of SplitMix64) is part of the format.
 #[inline]
-fn key_of(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
+pub fn key_of(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
     let mix = |mut bits: u64| {
         bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -6,8 +6,8 @@ use crate::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
 use engine::{TableReader, TableWriter};
 use model::{
-    DecodedRecords, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole, ServiceId, Signal,
-    SpanKind, SpanStatus, Stream, Value, ValueKind,
+    AddedAttribute, DecodedRecords, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole,
+    ServiceId, Signal, SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
 use std::collections::HashMap;
 use std::ops::Index;
@@ -35,7 +35,9 @@ pub struct SpanClass {
     pub peer: Option<Peer>,
     /// What a proxy says about the request.
     pub facts: ProxyFacts,
-    /// The attributes that `peer` and `facts` come from.
+    /// Why a client or producer span is not counted as a call; see [`AddedAttribute::Uncounted`].
+    pub uncounted: Option<Box<str>>,
+    /// The attributes that `peer`, `facts` and `uncounted` come from.
     attributes: Vec<(Box<str>, Box<str>)>,
     /// The numbers of its service's name and of its whole [`ServiceId`] among its [`Classes`].
     service_numbers: (usize, usize),
@@ -105,7 +107,7 @@ impl SpanClass {
     /// gateways may be requests too; [`Calls`](super::Calls) finds those.
     pub fn is_request(&self) -> bool {
         match self.proxy {
-            None => self.kind.is_request() || self.is_root,
+            None => self.kind.is_request_as(self.is_root),
             Some(ProxyRole::Gateway) => !self.kind.is_call(),
             Some(ProxyRole::Inbound | ProxyRole::Outbound) => false,
         }
@@ -126,6 +128,11 @@ impl SpanClass {
     /// True when its peer is of this kind.
     pub fn has_peer(&self, kind: PeerKind) -> bool {
         self.peer.as_ref().is_some_and(|peer| peer.kind == kind)
+    }
+
+    /// The value of one of [`PEER_KEYS`] or [`PROXY_KEYS`], as [`Peer::drop_particulars`] leaves it.
+    pub fn attribute(&self, key: &str) -> Option<&str> {
+        self.attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| &**value)
     }
 
     /// A stream with its service and its proxy.
@@ -165,6 +172,7 @@ impl SpanClass {
             name,
             peer: Peer::named_by(&mut PEER_KEYS.map(|key| value_of(key).cloned())),
             facts: ProxyFacts::of(&PROXY_KEYS.map(|key| value_of(key).map_or("", |value| &**value))),
+            uncounted: value_of(AddedAttribute::Uncounted.key()).cloned(),
             attributes,
             service_numbers: (0, 0),
         })

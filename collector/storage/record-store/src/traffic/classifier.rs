@@ -3,7 +3,7 @@
 use super::ClassifiedRow;
 use super::class::{Classes, SpanFields, write_sender, write_span};
 use super::weight::Weight;
-use crate::columns::RecordColumns;
+use crate::columns::{AddedColumn, RecordColumns, SpanView};
 use basics::TextHash;
 use engine::{AttributeColumn, Batch, RestColumn, TableWriter};
 use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
@@ -89,7 +89,7 @@ impl Classifier {
             columns.body();
         }
         if self.detail.has_attributes {
-            ClassAttributes::of(columns.batch());
+            ClassAttributes::of(columns.batch(), spans);
         }
     }
 
@@ -101,7 +101,7 @@ impl Classifier {
         let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
         let (kinds, statuses, parents) = (spans.kinds(), spans.statuses(), spans.parent_span_ids());
         let span_names = (detail.names != Names::None).then(|| columns.body());
-        let attributes = detail.has_attributes.then(|| ClassAttributes::of(batch));
+        let attributes = detail.has_attributes.then(|| ClassAttributes::of(batch, spans));
         let trace_states = spans.added(AddedAttribute::TraceState);
         let mut key = TableWriter::default();
         let classified = rows.map(|row| {
@@ -168,6 +168,7 @@ struct ClassAttributes<'a> {
     /// The columns of [`STATUS_KEYS`].
     statuses: Vec<AttributeColumn<'a>>,
     rest: RestColumn<'a>,
+    uncounted: AddedColumn<'a>,
 }
 
 /// The attributes with the status of an HTTP response.
@@ -178,10 +179,12 @@ fn keys() -> impl Iterator<Item = &'static str> {
 }
 
 impl<'a> ClassAttributes<'a> {
-    fn of(batch: &'a Batch) -> ClassAttributes<'a> {
+    fn of(batch: &'a Batch, spans: SpanView<'a>) -> ClassAttributes<'a> {
         let columns = |(number, key)| batch.attribute_columns(key).map(move |column| (number, column));
         let statuses = STATUS_KEYS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
-        ClassAttributes { typed: keys().enumerate().flat_map(columns).collect(), statuses, rest: batch.rest() }
+        let (typed, uncounted) =
+            (keys().enumerate().flat_map(columns).collect(), spans.added(AddedAttribute::Uncounted));
+        ClassAttributes { typed, statuses, rest: batch.rest(), uncounted }
     }
 
     fn is_not_found(&self, row: usize) -> bool {
@@ -202,9 +205,11 @@ impl<'a> ClassAttributes<'a> {
         if wanted.is_empty() {
             return write_span(key, span, std::iter::empty());
         }
-        // Proxies may state their facts as numbers. A peer is named by texts only.
-        let of_number = |number: usize, value: Value| match value {
-            Value::Int(value) if number >= PEER_KEYS.len() => Cow::Owned(value.to_string()),
+        // Proxies may state their facts as numbers. A peer is named by texts only, apart from its port.
+        let of_number = |number: usize, value: Value, found: &[Cow<'_, str>]| match value {
+            // Most ports are dropped, and are not worth formatting. A host in a column comes before its port.
+            Value::Int(_) if Peer::is_numeric(number) && Peer::ignores_port(found) => Cow::Borrowed(""),
+            Value::Int(value) if number >= PEER_KEYS.len() || Peer::is_numeric(number) => Cow::Owned(value.to_string()),
             _ => Cow::Borrowed(""),
         };
         let mut found: [Cow<'_, str>; KEYS] = [const { Cow::Borrowed("") }; KEYS];
@@ -212,7 +217,7 @@ impl<'a> ClassAttributes<'a> {
             if wanted.contains(number) && column.is_present(row) {
                 found[*number] = match column {
                     AttributeColumn::Str(texts) => Cow::Borrowed(texts.value(row)),
-                    _ => of_number(*number, column.value(row)),
+                    _ => of_number(*number, column.value(row), &found),
                 };
             }
         }
@@ -222,12 +227,13 @@ impl<'a> ClassAttributes<'a> {
             if let Some(number) = number.filter(|number| wanted.contains(number) && found[*number].is_empty()) {
                 found[number] = match self.rest.kind(entry) {
                     ValueKind::Str => Cow::Borrowed(self.rest.text(entry)),
-                    _ => of_number(number, self.rest.value(entry)),
+                    _ => of_number(number, self.rest.value(entry), &found),
                 };
             }
         }
         let mut values: [&str; KEYS] = std::array::from_fn(|number| &*found[number]);
         Peer::drop_particulars(values.first_chunk_mut().expect("the keys of peers come first"));
-        write_span(key, span, keys().zip(values).filter(|(_, value)| !value.is_empty()));
+        let uncounted = self.uncounted.text(row).map(|reason| (AddedAttribute::Uncounted.key(), reason));
+        write_span(key, span, keys().zip(values).filter(|(_, value)| !value.is_empty()).chain(uncounted));
     }
 }

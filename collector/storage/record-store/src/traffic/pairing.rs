@@ -122,7 +122,8 @@ impl<'a> Pairing<'a> {
     /// Pairs a parent that is not counted yet.
     fn offer_new(&mut self, parent: OpenSpan, classes: &Classes) -> Outcome {
         let outcome = self.offer(parent, false, classes);
-        if !outcome.is_answered && awaits_callee(&classes[parent.class]) {
+        let of = &classes[parent.class];
+        if !outcome.is_answered && awaits_callee(of) && of.uncounted.is_none() {
             self.calls.count(Link::single(Relation::Unanswered, parent.class), parent.nanos);
         }
         outcome

@@ -2,7 +2,8 @@ use super::{fault, pattern, release};
 use crate::routes::tests::check_schema;
 use basics::Timestamp;
 use insights::{
-    Called, Caller, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Only, Release, SharedValue,
+    Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Only, Release,
+    SharedValue,
 };
 use serde_json::json;
 
@@ -15,8 +16,23 @@ fn a_finding_with_everything_is_described() {
         query: "service=pay service.version=2".to_owned(),
     };
     let same = SharedValue { field: "host.name".into(), value: "pay-1".into(), records: 3, of: 3 };
-    let figures = FaultFigures { figures: Figures { requests: 5, errors: 3, ..Figures::default() }, slow: 1 };
+    let figures =
+        FaultFigures { figures: Figures { requests: 5, errors: 3, ..Figures::default() }, slow: 1, affected: 3 };
+    let time = model::TimeRange { start: Timestamp(1), end: Timestamp(3) };
     let found = Fault {
+        id: "failure:pay".into(),
+        incident: "pay-0".into(),
+        counted: time,
+        baseline: time,
+        is_sampled_unevenly: false,
+        detail: Some(Detail {
+            kind: DetailKind::Exception,
+            names: vec!["KeyError".into()],
+            value: 0.0,
+            before: 0.0,
+            query: String::new(),
+        }),
+        all_query: "service=pay".into(),
         refusal: None,
         only: Some(Only { field: "tenant.id".into(), value: "coral".into(), others: figures }),
         episodes: 2,
@@ -37,9 +53,14 @@ fn a_finding_with_everything_is_described() {
     };
     let shown = check_schema("Fault", &fault(&found));
     assert_eq!((&shown["calls"]["kind"], &shown["during"]["errors"]), (&json!("cache"), &json!(3)));
-    assert_eq!(shown["id"], "failure:pay:to:redis:from:shop:tenant.id=coral");
+    assert_eq!(shown["title"], "pay: 60% errors in calls from shop for tenant.id=coral (KeyError)");
     let said = NewPattern {
         service: "pay".into(),
+        id: "message:pay:1".into(),
+        incident: "pay-0".into(),
+        is_error: true,
+        counted: time,
+        baseline: time,
         pattern: "charge <_> failed".into(),
         message: "charge … failed".to_owned(),
         record: None,

@@ -1,4 +1,4 @@
-//! `GET /api/v1/logs/patterns`: the shapes of the messages that match, with counts, newest records and trends.
+//! `GET /api/v1/logs/patterns`: the patterns of the messages that match, with counts, newest records and trends.
 
 use crate::limits::{PATTERN_BUCKETS_DEFAULT, PATTERNS_DEFAULT, PATTERNS_MAX};
 use crate::records::histogram::{parse_interval, round_interval};
@@ -10,7 +10,7 @@ use api_core::render;
 use api_core::render::AnyRecord;
 use api_core::response::BufferedResponse;
 use api_core::state::Routes;
-use api_types::patterns::{Pattern, Patterns};
+use api_types::patterns::{Pattern, Patterns, Shape};
 use executor::{PatternFacts, PatternsRequest};
 use model::{Signal, TimeStep};
 use schemars::JsonSchema;
@@ -39,7 +39,10 @@ const EXAMPLE: Example =
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "patterns"), "Patterns of the matching messages, with trends")
         .named("search", &format!("list_{}_patterns", singular(signal)))
-        .description("A pattern is a message in which `<_>` replaces UUIDs and words with digits.")
+        .description(
+            "A shape is a message in which `<_>` replaces UUIDs and words with digits. A pattern joins the shapes that \
+             differ only in paths, hosts, dates, units or names.",
+        )
         .json::<Patterns<'_, AnyRecord<'_>>>(
             200,
             "The patterns, most frequent first. Without `end` the range ends now.",
@@ -70,12 +73,14 @@ fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedRe
 }
 
 fn pattern(facts: &PatternFacts) -> Pattern<'_, AnyRecord<'_>> {
-    let PatternFacts { pattern, count, example, record, trend } = facts;
+    let PatternFacts { pattern, shapes, shape_count, count, example, record, trend } = facts;
     Pattern {
         count: *count,
         example: Cow::Borrowed(example),
         pattern: Cow::Borrowed(pattern),
         record: record.as_ref().map(render::record),
+        shape_count: *shape_count,
+        shapes: shapes.iter().map(|(shape, count)| Shape { count: *count, shape: Cow::Borrowed(shape) }).collect(),
         trend: Cow::Borrowed(trend),
     }
 }

@@ -137,7 +137,7 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> JaegerSpan<'_> {
             });
         }
         tags.extend(named("span.kind", span.kind.name()));
-        tags.extend(named("otel.status_code", &span.status.name().to_ascii_uppercase()));
+        tags.extend(named("otel.status_code", &span.sent_status().name().to_ascii_uppercase()));
         if span.status == SpanStatus::Error {
             tags.push(tag("error", &Value::Bool(true)));
         }
@@ -154,7 +154,9 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> JaegerSpan<'_> {
                 AddedAttribute::Events
                 | AddedAttribute::Links
                 | AddedAttribute::DroppedEvents
-                | AddedAttribute::DroppedLinks,
+                | AddedAttribute::DroppedLinks
+                | AddedAttribute::Failure
+                | AddedAttribute::Uncounted,
                 _,
             ) => {}
         }

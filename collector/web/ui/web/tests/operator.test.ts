@@ -204,6 +204,37 @@ async function warn(service: string, lines: [time: number, body: string][]): Pro
   return found();
 }
 
+test('an open page refreshes by itself, without dimming or losing the focus', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/welcome');
+  await page.clock.install();
+  // Slow responses would dim the page if the user had asked for them.
+  await page.route('**/api/v1/findings*', (route) => void setTimeout(() => route.continue().catch(() => {}), 600));
+  for (const [path, link] of [
+    ['services', '.services th a'],
+    ['service/payment', '.neighbours a'],
+    ['incident/payment', '.pair .onward a'],
+  ] as const) {
+    await page.goto(`${WEB}/ui/${path}?since=15m`);
+    await page.locator('.finding h1').waitFor();
+    await page.waitForLoadState('networkidle');
+    await page.locator(link).first().focus();
+    const focused = await page.evaluateHandle(() => {
+      new MutationObserver(() => document.querySelector('.late') && console.error('dimmed')).observe(document.body, {
+        attributes: true,
+        subtree: true,
+      });
+      return document.activeElement;
+    });
+    const loaded = page.waitForResponse(/services\/series/);
+    await page.clock.fastForward(31_000);
+    await (await loaded).finished();
+    await page.waitForTimeout(500);
+    expect(await focused.evaluate((element) => element === document.activeElement), path).toBe(true);
+  }
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('a link to a record or to an incident works when its range has moved on', async () => {
   const [record] = await warn('yesterday', [[Date.now() - 26 * HOUR, 'the linked record']]);
   const { page, context, troubles } = await open(browser, `/ui/logs?q=service%3Ayesterday&open=${record?.id}`);

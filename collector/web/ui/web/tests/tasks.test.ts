@@ -62,9 +62,11 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
 test('a release leaks memory: one click says so, and a second shows the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,
-    /^thumbs: .*% errors in .* since/,
+    /^thumbs: memory at [\d.]+% of its limit in thumbs-/,
     /thumbs[^]*\d+ with no response/,
   );
+  await shown(page, '.finding h1').toMatch(/^thumbs: .*% errors in .* since/);
+  await shown(page, '.related li:first-child').toMatch(/^thumbs: memory at/);
   await shown(page, '.facts').toMatch(
     /after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached [\d.]+% of the 512 MiB limit/,
   );

@@ -7,7 +7,8 @@ fn series(bad: impl Fn(usize) -> u64) -> Vec<Cell> {
 
 #[track_caller]
 fn check(cells: &[Cell], wanted: &[(usize, usize)]) {
-    let found: Vec<(usize, usize)> = episodes(cells, CELLS / 2).iter().map(|one| (one.from, one.until)).collect();
+    let found: Vec<(usize, usize)> =
+        episodes(cells, CELLS / 2, LIKELIER).iter().map(|one| (one.from, one.until)).collect();
     assert_eq!(found, wanted);
 }
 

@@ -24,18 +24,18 @@ fn cell(all: u64, nanos: i64) -> Spans {
 fn an_episode_does_not_count_itself_as_usual() {
     let slow = |from: usize| {
         let cells = (0..100).map(|number| (number, cell(50, if number < from { 5_000_000 } else { 900_000_000 })));
-        Course { cells: cells.collect() }.slow_nanos().unwrap()
+        Course { cells: cells.collect(), ..Course::default() }.slow_nanos().unwrap()
     };
     assert_eq!([slow(40), slow(2)], [slow(100); 2]);
     assert!((50_000_000..60_000_000).contains(&slow(40)), "{}", slow(40));
-    assert_eq!(Course { cells: BTreeMap::from([(1, cell(1, 5))]) }.slow_nanos(), None);
+    assert_eq!(Course { cells: BTreeMap::from([(1, cell(1, 5))]), ..Course::default() }.slow_nanos(), None);
 }
 
 #[test]
 fn examples_are_spread_over_the_time() {
     let cells =
         (0..100u8).map(|number| (usize::from(number), Spans { failed_in: Some((0, [number; 16])), ..cell(1, 1) }));
-    let course = Course { cells: cells.collect() };
+    let course = Course { cells: cells.collect(), ..Course::default() };
     let found: Vec<u8> = course.examples(20..60, None, 4).iter().map(|example| example.trace[0]).collect();
-    assert_eq!(found, [20, 30, 40, 50]);
+    assert_eq!(found, [25, 35, 45, 55]);
 }

@@ -76,8 +76,12 @@ fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
 
 fn faults_in(spans: &Snapshot, start: Timestamp, end: Timestamp) -> Vec<Fault> {
     let request = FindingsRequest { range: TimeRange { start, end }, limit: 10 };
-    let result =
-        findings(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans, &request, &unlimited_guard()).unwrap();
+    let result = findings(
+        FindingsSources::of(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans),
+        &request,
+        &unlimited_guard(),
+    )
+    .unwrap();
     assert_eq!(result.cut_short, None);
     result.faults
 }
@@ -87,7 +91,7 @@ fn faults_of(spans: &Snapshot) -> Vec<Fault> {
 }
 
 fn ids(faults: &[Fault]) -> Vec<String> {
-    faults.iter().map(Fault::id).collect()
+    faults.iter().map(|fault| fault.id.clone()).collect()
 }
 
 /// The first fault, which has this id and goes on. It is found again around its own time, and a day later.
@@ -99,7 +103,7 @@ fn check_first(spans: &Snapshot, id: &str) -> Fault {
     let first = faults[0].clone();
     for end in [NOW, NOW.saturating_add(Duration::from_secs(24 * 3_600))] {
         let again = faults_in(spans, first.since.saturating_sub(Duration::from_secs(300)), end);
-        let is_it = |fault: &Fault| fault.id() == id && (fault.since.0 - first.since.0).abs() < MINUTE;
+        let is_it = |fault: &Fault| fault.id == id && (fault.since.0 - first.since.0).abs() < MINUTE;
         assert!(again.iter().any(is_it), "until {end}: {again:#?}");
     }
     first

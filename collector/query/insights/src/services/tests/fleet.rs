@@ -388,7 +388,8 @@ mod suite_proofs {
         // Two hours before this end hold the data in cells of a minute.
         let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
         let run_query = |spans: &Snapshot| {
-            findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &unlimited_guard()).unwrap()
+            findings(crate::FindingsSources::of(&logs, spans), &FindingsRequest { range, limit: 5 }, &unlimited_guard())
+                .unwrap()
         };
         let read = run_query(&in_memory(&fleet.spans));
         let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };

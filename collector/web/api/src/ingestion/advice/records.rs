@@ -34,6 +34,7 @@ pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advic
     checker.check_sampling()?;
     checker.check_routes()?;
     checker.check_statuses()?;
+    checker.check_samplers()?;
     Ok((checker.advice, checker.cut_short))
 }
 
@@ -116,6 +117,14 @@ impl<'a> Checker<'a> {
     fn check_statuses(&mut self) -> Result<(), ApiError> {
         let of_caddy = self.count(Signal::Spans, "webengine.name=Caddy")?.unwrap_or_default();
         self.note(Problem::StatusBeforeFailure, of_caddy);
+        Ok(())
+    }
+
+    /// In Python only the composite sampler gives a root span a threshold.
+    fn check_samplers(&mut self) -> Result<(), ApiError> {
+        let roots = r#"telemetry.sdk.language=python trace_state:"ot=th" NOT parent_span_id:*"#;
+        let sampled = self.count(Signal::Spans, roots)?.unwrap_or_default();
+        self.note(Problem::CompositeSampler, sampled);
         Ok(())
     }
 

@@ -72,6 +72,12 @@ export async function getJson(path: string, params: Params = {}, signal?: AbortS
   return result;
 }
 
+/** Sends JSON. Throws like {@link getJson}. */
+export function post(path: string, body: object, signal?: AbortSignal): Promise<Response> {
+  const headers = { 'content-type': 'application/json' };
+  return open(path, { method: 'POST', headers, body: JSON.stringify(body), signal: signal ?? null });
+}
+
 /** `fetch` with the session's cookie, for the tenant of this tab. */
 export function fetchForTenant(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);

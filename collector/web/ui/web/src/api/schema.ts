@@ -433,11 +433,31 @@ export interface paths {
         };
         /**
          * Problems detected in a time range
-         * @description The range is compared with an equally long period before it, of at least an hour. Each finding has counts and a query `q` for its records. Problems that also occur in the baseline are not reported. `faults` come from spans, `patterns` from log records, `releases` from both.
+         * @description The range is compared with an equally long period before it, of at least an hour. Each finding has counts and a query `q` for its records. An incident that was opened stays until its recovery is seen. `faults` come from spans and metrics, `patterns` from log records, `releases` from both.
          */
         get: operations["list_findings"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/findings/close": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Closes an open incident
+         * @description Use this when a change is intended, such as a service that was shut down. Receivers get its resolution.
+         */
+        post: operations["close_incident"];
         delete?: never;
         options?: never;
         head?: never;
@@ -800,7 +820,7 @@ export interface paths {
         };
         /**
          * Patterns of the matching messages, with trends
-         * @description A pattern is a message in which `<_>` replaces UUIDs and words with digits.
+         * @description A shape is a message in which `<_>` replaces UUIDs and words with digits. A pattern joins the shapes that differ only in paths, hosts, dates, units or names.
          */
         get: operations["list_log_patterns"];
         put?: never;
@@ -1570,7 +1590,7 @@ export interface paths {
         };
         /**
          * Patterns of the matching messages, with trends
-         * @description A pattern is a message in which `<_>` replaces UUIDs and words with digits.
+         * @description A shape is a message in which `<_>` replaces UUIDs and words with digits. A pattern joins the shapes that differ only in paths, hosts, dates, units or names.
          */
         get: operations["list_span_patterns"];
         put?: never;
@@ -3168,16 +3188,21 @@ export interface components {
             row_groups: components["schemas"]["RowGroupCounts"];
         };
         Fault: {
-            /** @description All such spans before it, from the start of `compared_with`: the baseline. */
+            /** @description A time before the fault. */
+            baseline: components["schemas"]["Range"] | null;
+            /** @description All such spans in `baseline`. */
             before: components["schemas"]["FaultFigures"];
             /**
-             * @description The caller, if the fault is about calls for which the service has no span. `operations`, `during`, `before` and `q`
+             * @description The caller, if its calls get no response or take longer than the service's spans. `operations`, `during`, `before` and `q`
              *     then refer to the caller's spans.
              */
             caller: components["schemas"]["FaultCaller"] | null;
-            /** @description The dependency that the service calls, if that dependency has no span with more detail. */
+            /** @description The dependency that the service calls, if that dependency has no span with more detail; or the queue that it reads. */
             calls: components["schemas"]["Callee"] | null;
-            /** @description All such spans since the fault started. */
+            /** @description The time of the fault, from the start of `compared_with` at the earliest. */
+            counted: components["schemas"]["Range"] | null;
+            detail: components["schemas"]["FaultDetail"] | null;
+            /** @description All such spans in `counted`. */
             during: components["schemas"]["FaultFigures"];
             /**
              * Format: uint
@@ -3186,8 +3211,18 @@ export interface components {
             episodes: number;
             /** @description Identifies the fault by kind and location. The ID is stable across time ranges, and a recurrence has the same ID. */
             id: string;
+            /**
+             * @description The id of its incident.
+             * @default
+             */
+            incident: string;
+            /**
+             * @description The spans stand for different numbers of requests, so the share of affected spans is not a rate.
+             * @default false
+             */
+            is_sampled_unevenly: boolean;
             /** @enum {string} */
-            kind: "failure" | "delay";
+            kind: "failure" | "delay" | "refusals" | "wait" | "missing" | "silence" | "traffic" | "backlog" | "down" | "cpu" | "memory";
             /**
              * @description The one value of an attribute that is affected, if the other spans of these operations are fine. `during`, `before` and
              *     `q` then refer to the spans with that value. `before` has no spans if the value is a new version or instance.
@@ -3200,12 +3235,18 @@ export interface components {
             /** @description The query for the affected spans. */
             q: string;
             /**
+             * @description The query for all such spans.
+             * @default
+             */
+            q_all: string;
+            /**
              * @description Why a proxy refused the requests; null if none did.
              * @enum {string|null}
              */
             refusal: "circuit_breaker" | "rate_limit" | "unauthorised" | "no_healthy_host" | "no_route" | null;
             /** @description A version of the service that appeared at most 15 minutes earlier. */
             release: components["schemas"]["Release"] | null;
+            /** @description For a `backlog` this is the consumer group, and for a target that is `down` its job. */
             service: string;
             shared: components["schemas"]["SharedAttribute"][];
             /** Format: date-time */
@@ -3215,6 +3256,11 @@ export interface components {
              * @description The threshold for slow spans; null if the fault has only errors.
              */
             slow_from_nano: number | null;
+            /**
+             * @description The finding as one line of English.
+             * @default
+             */
+            title: string;
             /**
              * Format: date-time
              * @description When the last affected span started; null while the fault continues.
@@ -3226,8 +3272,38 @@ export interface components {
             /** @description Some calls were refused on the way, by a proxy or with 503. `refusal` has the reason, if a proxy gave one. */
             refused: boolean;
         };
+        /** @description What traces or metrics say about a fault. Unused fields are empty or 0. */
+        FaultDetail: {
+            /**
+             * Format: double
+             * @description The same figure before the fault.
+             */
+            before: number;
+            /**
+             * @description `exception`, `status`: the fault is about these types or codes. `span`: the time is spent in this span. `callees`: the service
+             *     waits longer for all of these, whose own spans are as fast as before. `repeats`: a sampled request makes this call `value`
+             *     times. `missing_spans`, `missing_lines`: `value` is the share of sampled requests that still have the first of these. `wait`:
+             *     the median wait of sampled messages, in nanoseconds. `sent`: what was sent to a silent service. `metric`: the latest value.
+             * @enum {string}
+             */
+            kind: "exception" | "status" | "span" | "callees" | "repeats" | "missing_spans" | "missing_lines" | "wait" | "sent" | "metric";
+            names: string[];
+            /** @description The query behind `value`: PromQL for `metric`, and otherwise a search for spans. */
+            q: string;
+            /** Format: double */
+            value: number;
+        };
         FaultFigures: {
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description Spans that `q` finds.
+             * @default 0
+             */
+            affected: number;
+            /**
+             * Format: uint64
+             * @description Of a fault about an exception, only its failures count.
+             */
             errors: number;
             /** Format: int64 */
             p50_nano: number | null;
@@ -3346,10 +3422,15 @@ export interface components {
             compared_with: components["schemas"]["Range"];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
-            /** @description Failures and slowdowns, each attributed to the service where it originates. */
+            /** @description Findings about spans and metrics, each at the service where it originates. They are in the order of their incidents. */
             faults: components["schemas"]["Fault"][];
             /** @description There may be more than `limit` findings of some kind. */
             has_more: boolean;
+            /**
+             * @description Findings with one cause, joined: ongoing incidents first, then critical ones, then by their harm.
+             * @default []
+             */
+            incidents: components["schemas"]["Incident"][];
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /** @description Messages of level warn or above that are new, or were far rarer before. */
@@ -3592,6 +3673,36 @@ export interface components {
             ][];
             count: string;
             sum: string;
+        };
+        Incident: {
+            /** @description Other services that suffer from it. */
+            affects: string[];
+            /** @description The `id` of that finding. */
+            finding: string;
+            /** @description The `incident` of its findings, and the label `incident` of its alert. */
+            id: string;
+            /** @description It is tracked, and stays open until its recovery is seen or it is closed. */
+            is_open: boolean;
+            /** @description The suspect. */
+            service: string;
+            /**
+             * @description Receivers are notified from `warning` upwards.
+             * @enum {string}
+             */
+            severity: "info" | "warning" | "critical";
+            /** Format: date-time */
+            since: string;
+            /** @description The `title` of the finding that is nearest to the cause. */
+            title: string;
+            /**
+             * Format: date-time
+             * @description Null while any of its findings continues.
+             */
+            until: string | null;
+        };
+        /** @description Names an incident. */
+        IncidentId: {
+            id: string;
         };
         /** @description The metadata of an incident file. */
         IncidentSummary: {
@@ -4005,11 +4116,20 @@ export interface components {
             q: string | null;
         };
         NewPattern: {
+            baseline: components["schemas"]["Range"] | null;
             /**
              * Format: uint64
-             * @description Earlier records, from the start of `compared_with`.
+             * @description Records in `baseline`.
              */
             before: number;
+            counted: components["schemas"]["Range"] | null;
+            /** @default  */
+            id: string;
+            /**
+             * @description The id of its incident.
+             * @default
+             */
+            incident: string;
             /** @description The pattern with the values that all its records share, and `…` for the rest. */
             message: string;
             /** @description With `<_>` for the parts that can vary. */
@@ -4018,7 +4138,10 @@ export interface components {
             q: string;
             /** @description The newest record. */
             record: components["schemas"]["Record"] | null;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description Records in `counted`.
+             */
             records: number;
             service: string;
             shared: components["schemas"]["SharedAttribute"][];
@@ -4156,6 +4279,13 @@ export interface components {
             pattern: string;
             /** @description The record of that message. */
             record: components["schemas"]["AnyRecord"] | null;
+            /**
+             * Format: uint
+             * @description How many shapes the pattern joins.
+             */
+            shape_count: number;
+            /** @description The 20 most frequent of those shapes; empty if there is only one. */
+            shapes: components["schemas"]["Shape"][];
             /** @description The count in each bucket. */
             trend: number[];
         };
@@ -4682,7 +4812,7 @@ export interface components {
          * @description What is wrong.
          * @enum {string}
          */
-        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "too_many_names" | "series_limit";
+        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
              * Format: uint
@@ -4831,6 +4961,11 @@ export interface components {
             signed_in: components["schemas"]["SignedIn"] | null;
             /** @description Whether sign-in with a token is available. */
             takes_tokens: boolean;
+        };
+        Shape: {
+            /** Format: uint64 */
+            count: number;
+            shape: string;
         };
         /** @description An attribute value that nearly all records of a finding share, while other records of the service have another. */
         SharedAttribute: {
@@ -5121,6 +5256,11 @@ export interface components {
             duration_nano: number;
             ends_before_start?: boolean;
             events?: components["schemas"]["SpanEvent"][];
+            /**
+             * @description Why the span counts as failed, if it was sent without a status. Searches call it `outrigger.failure`.
+             * @enum {string}
+             */
+            failure?: "status_code" | "error_attribute" | "exception";
             /** @description The fields that pipes computed for this span. */
             fields?: {
                 [key: string]: components["schemas"]["AnyCell"];
@@ -5162,6 +5302,11 @@ export interface components {
             /** @description 32 hexadecimal digits. */
             trace_id?: string;
             trace_state?: string;
+            /**
+             * @description Why a client or producer span is not counted as a call. Searches call it `outrigger.uncounted`.
+             * @enum {string}
+             */
+            uncounted?: "duplicate" | "connect";
         };
         SpanDurations: {
             /**
@@ -6450,7 +6595,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The findings, earliest first; ongoing faults come before the others. */
+            /** @description The findings, the most harmful first. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6462,6 +6607,39 @@ export interface operations {
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    close_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The incident is closed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };

@@ -47,6 +47,22 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     `여러 프로세스가 같은 시계열(예: ${name})에 쓰고 있어 게이지가 서로 덮어씁니다`,
     '레플리카마다 service.instance.id를 다르게 설정하세요: OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME',
   ],
+  forked_workers: (number) => [
+    `Python 프로세스 ${number}개가 같은 메모리 사용량을 보고합니다. 포크된 워커가 마스터의 값을 보고하고 있습니다`,
+    'gunicorn의 post_fork 훅 등에서 워커마다 시스템 메트릭을 시작하거나 컨테이너 메트릭을 사용하세요.',
+  ],
+  composite_sampler: (number) => [
+    `Python의 composite 샘플러가 스팬 시작 시의 속성을 버립니다(샘플링된 트레이스 ${number}개)`,
+    'OTEL_TRACES_SAMPLER=parentbased_traceidratio로 설정하세요. 그러지 않으면 호출의 데이터베이스와 피어 정보가 사라질 수 있습니다.',
+  ],
+  coarse_histogram: (_, name) => [
+    `${name}의 버킷 폭이 2배 이상이어서 백분위수가 크게 어긋납니다`,
+    '일부 SDK는 0만 기록된 구간이 지나면 이 스케일을 유지합니다. 0을 기록하지 않거나 명시적 버킷을 사용하세요.',
+  ],
+  negative_connections: (_, name) => [
+    `${name} 값이 음수여서 모든 풀의 값이 올바르지 않습니다`,
+    'Node의 pg 계측은 한 프로세스의 여러 풀을 혼동합니다. 풀을 하나만 쓰거나 모든 풀의 값을 합산하세요.',
+  ],
   too_many_names: (number, name) => [
     `이름이 너무 많아(예: ${name}) 메트릭에서 ${number}건이 (other)로 집계됩니다`,
     '스팬, 피어, 서비스 이름에 ID를 넣지 마세요. GET /user/{id}처럼 라우트를 쓰세요.',

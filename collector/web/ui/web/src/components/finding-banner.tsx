@@ -1,7 +1,7 @@
-// The banner at the top of a page. It shows the most urgent finding, and links to the others.
+// The banner at the top of a page. It shows the most urgent finding, and lists the others on demand.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { language, texts } from '../frame/texts';
+import { language, plural, texts } from '../frame/texts';
 import { clock, day, dateTime } from '../frame/time';
 
 const text = texts({
@@ -9,6 +9,7 @@ const text = texts({
     since: (time: string) => `since ${time}`,
     between: (from: string, to: string) => `from ${from} to ${to}`,
     more: (count: number, who: string) => `${count} more${who && `: ${who}`}`,
+    related: (count: number) => plural(count, 'related finding'),
     fewer: 'Show less',
     looking: 'Checking for new problems…',
   },
@@ -16,12 +17,15 @@ const text = texts({
     since: (time: string) => `${time}부터`,
     between: (from: string, to: string) => `${from} ~ ${to}`,
     more: (count: number, who: string) => `${count}건 더${who && `: ${who}`}`,
+    related: (count: number) => `관련 항목 ${count}건`,
     fewer: '접기',
     looking: '새로운 문제 확인 중…',
   },
 });
 
 export interface FindingSummary {
+  /** Stays the same when the findings are loaded again. */
+  id: string;
   /** Where it leads: its incident or its records. Empty on the page of that incident. */
   href: string;
   /** Says in words where it leads. */
@@ -29,10 +33,15 @@ export interface FindingSummary {
   service: string;
   what: ComponentChildren;
   isWarning?: boolean;
+  /** Its incident has the severity `info`. */
+  isMinor?: boolean;
   since: string;
   until: string | null;
   /** Counted facts. */
   facts: string[];
+  /** The other findings of its incident. */
+  related?: FindingSummary[];
+  action?: ComponentChildren;
 }
 
 function when({ since, until }: FindingSummary): string {
@@ -63,6 +72,8 @@ export interface Findings {
   all: FindingSummary[] | undefined | null;
   /** The text to show when there are no findings. */
   none: string;
+  /** Whether the others are listed until the user folds them. */
+  isUnfolded?: boolean;
 }
 
 /** What takes longer than a moment says so. */
@@ -79,8 +90,9 @@ function Looking() {
   );
 }
 
-export function FindingBanner({ all, none }: Findings) {
-  const [isWhole, setWhole] = useState(false);
+export function FindingBanner({ all, none, isUnfolded = false }: Findings) {
+  const [chosen, setWhole] = useState<boolean | null>(null);
+  const isWhole = chosen ?? isUnfolded;
   const [first, ...others] = all ?? [];
   if (all === null) return null;
   if (!all) return <Looking />;
@@ -90,6 +102,8 @@ export function FindingBanner({ all, none }: Findings) {
         <p>{none}</p>
       </div>
     );
+  const related = first.related ?? [];
+  const more = others.length > 0 ? text().more(others.length, whoOf(first, others)) : text().related(related.length);
   const head = (
     <>
       <b>{first.service}</b>
@@ -100,7 +114,7 @@ export function FindingBanner({ all, none }: Findings) {
   return (
     <>
       <div class="finding">
-        <h1 class={first.isWarning ? 'warn' : undefined}>{first.href ? <a href={first.href}>{head}</a> : head}</h1>
+        <h1 class={toneOf(first)}>{first.href ? <a href={first.href}>{head}</a> : head}</h1>
         <p>
           {first.facts.join(', ')}
           {first.onward && (
@@ -111,30 +125,41 @@ export function FindingBanner({ all, none }: Findings) {
               </a>
             </>
           )}
-          {others.length > 0 && (
+          {first.action}
+          {others.length + related.length > 0 && (
             <>
               {' '}
               <button type="button" class="act" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
-                {isWhole ? text().fewer : text().more(others.length, whoOf(first, others))}
+                {isWhole ? text().fewer : more}
               </button>
             </>
           )}
         </p>
       </div>
-      {isWhole && (
-        <ul class="others">
-          {others.map((other) => (
-            <li key={other.href}>
-              <a href={other.href}>
-                <b class={other.isWarning ? 'warn' : undefined}>{other.service}</b>
-                {other.service && ': '}
-                <Headline what={other.what} time={when(other)} />
-              </a>
-              {other.facts.length > 0 && <span> · {other.facts.join(', ')}</span>}
-            </li>
-          ))}
-        </ul>
-      )}
+      {isWhole && <List all={related} kind="related" />}
+      {isWhole && <List all={others} kind="others" />}
     </>
+  );
+}
+
+const toneOf = ({ isMinor, isWarning }: FindingSummary) => (isMinor ? 'minor' : isWarning ? 'warn' : undefined);
+
+function List({ all, kind }: { all: FindingSummary[]; kind: 'others' | 'related' }) {
+  if (all.length === 0) return null;
+  return (
+    <ul class={kind}>
+      {all.map((one) => (
+        <li key={one.id}>
+          <a href={one.href} class={toneOf(one)}>
+            <b>{one.service}</b>
+            {one.service && ': '}
+            <Headline what={one.what} time={when(one)} />
+          </a>
+          {one.facts.length > 0 && <span> · {one.facts.join(', ')}</span>}
+          {one.action}
+          <List all={one.related ?? []} kind="related" />
+        </li>
+      ))}
+    </ul>
   );
 }

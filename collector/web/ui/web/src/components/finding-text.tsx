@@ -1,9 +1,22 @@
-// Describes findings in words, and builds their links.
-import { count, duration, share } from '../frame/figures';
-import { carried, toIncident, type Range } from '../frame/range';
+// Describes findings in words, and builds their links. A headline has only figures that a search or a PromQL query gives too.
+import { count, duration, share, short } from '../frame/figures';
+import { carried, toIncident, toMoments, type Range } from '../frame/range';
 import { href, hrefOf } from '../frame/router';
 import { plural, texts } from '../frame/texts';
-import { byUrgency, sharedByAll, type Fault, type Findings, type NewPattern } from './findings';
+import { dateTime } from '../frame/time';
+import {
+  countedOf,
+  findingsOf,
+  hasBadSpans,
+  isFault,
+  isOutage,
+  rangeOf,
+  sharedByAll,
+  type Fault,
+  type Findings,
+  type Incident,
+  type NewPattern,
+} from './findings';
 import type { FindingSummary } from './finding-banner';
 import { plain } from './message';
 import { refusalOf } from './proxies';
@@ -13,11 +26,28 @@ import { traceIdIn } from './trace-id';
 const text = texts({
   en: {
     fails: (work: string, part: string) => `${part} errors in ${work}`,
-    slow: (work: string, now: string, before: string) => `${work} slow (p95 ${now}, was ${before})`,
+    failsTimes: (work: string, times: string) => `${plural(times, 'error')} in ${work}`,
+    slow: (work: string, now: string, before: string) => `${work} slow (${now}${before && `, was ${before}`})`,
+    someSlow: (work: string, bad: string, all: string, took: string) =>
+      `${work} slow (${bad} of ${all} took ${took} or more)`,
+    refuses: (work: string, part: string, codes: string) => `${part} refused in ${work} (status ${codes})`,
+    refusesTimes: (work: string, times: string, codes: string) => `${times} refused in ${work} (status ${codes})`,
+    waits: (queue: string) => `messages${queue && ` in ${queue}`} wait long to be processed`,
+    skips: (work: string, steps: string) => `${work} skips ${steps}`,
+    stoppedLogging: (work: string, line: string) => `${work} stopped logging “${line}”`,
+    silent: (queue: string) => (queue ? `no messages from ${queue} handled` : 'no requests handled'),
+    sent: (what: string, times: string) => `${what} (${times} sent to it)`,
+    traffic: (now: string, before: string) => `traffic down to ${now} req/min (was ${before})`,
+    backlog: (times: string, queue: string) => `${plural(times, 'message')} waiting in ${queue}`,
+    down: (targets: string) => `${targets} cannot be scraped`,
+    cpu: (part: string, instances: string) => `CPU at ${part} of its limit in ${instances}`,
+    memory: (part: string, instances: string) => `memory at ${part} of its limit in ${instances}`,
+    logs: (isError: boolean, message: string) => `new ${isError ? 'error' : 'warning'} “${message}”`,
+    requests: 'requests',
+    andMore: (names: string, more: number) => `${names} and ${more} more`,
     callsTo: (name: string) => `calls to ${name}`,
     callsFrom: (name: string) => `calls from ${name}`,
     only: (work: string, field: string, value: string) => `${work} for ${field}=${value}`,
-    takes: (work: string, took: string) => `${work} slow (p95 ${took})`,
     othersTake: (took: string) => `p95 ${took} for the rest`,
     othersFail: (part: string) => `${part} errors in the rest`,
     othersWork: 'no errors in the rest',
@@ -26,17 +56,35 @@ const text = texts({
     after: (took: string, version: string) => `${took} after version ${version} was deployed`,
     pass: (names: string) => `also affects ${names}`,
     all: (field: string, value: string) => `all with ${field}=${value}`,
+    goesOn: (time: string) => `incident ongoing since ${time}`,
     open: 'View incident',
     times: (count: string) => plural(count, 'occurrence'),
     records: 'View logs',
   },
   ko: {
     fails: (work: string, part: string) => `${work}의 ${part} 실패`,
-    slow: (work: string, now: string, before: string) => `${work} 지연(p95 ${now}, 이전 ${before})`,
+    failsTimes: (work: string, times: string) => `${work} ${times}건 실패`,
+    slow: (work: string, now: string, before: string) => `${work} 지연(${now}${before && `, 이전 ${before}`})`,
+    someSlow: (work: string, bad: string, all: string, took: string) =>
+      `${work} 지연(${all}건 중 ${bad}건 ${took} 이상 소요)`,
+    refuses: (work: string, part: string, codes: string) => `${work}의 ${part} 거부(상태 코드 ${codes})`,
+    refusesTimes: (work: string, times: string, codes: string) => `${work} ${times}건 거부(상태 코드 ${codes})`,
+    waits: (queue: string) => `${queue && `${queue} `}메시지 대기 시간 증가`,
+    skips: (work: string, steps: string) => `${work}에서 ${steps} 누락`,
+    stoppedLogging: (work: string, line: string) => `${work}에서 “${line}” 로그 누락`,
+    silent: (queue: string) => (queue ? `${queue} 메시지 처리 중단` : '요청 처리 중단'),
+    sent: (what: string, times: string) => `${what}(그동안 ${times}건 전송됨)`,
+    traffic: (now: string, before: string) => `트래픽 감소(분당 ${now}건, 이전 ${before}건)`,
+    backlog: (times: string, queue: string) => `${queue}에 메시지 ${times}건 적체`,
+    down: (targets: string) => `${targets} 스크레이프 실패`,
+    cpu: (part: string, instances: string) => `${instances}의 CPU 사용량이 한도의 ${part}`,
+    memory: (part: string, instances: string) => `${instances}의 메모리 사용량이 한도의 ${part}`,
+    logs: (isError: boolean, message: string) => `새 ${isError ? '오류' : '경고'} 로그 “${message}”`,
+    requests: '요청',
+    andMore: (names: string, more: number) => `${names} 외 ${more}개`,
     callsTo: (name: string) => `${name} 호출`,
     callsFrom: (name: string) => `${name}에서 온 호출`,
     only: (work: string, field: string, value: string) => `${field}=${value}인 ${work}`,
-    takes: (work: string, took: string) => `${work} 지연(p95 ${took})`,
     othersTake: (took: string) => `나머지는 p95 ${took}`,
     othersFail: (part: string) => `나머지는 ${part} 실패`,
     othersWork: '나머지는 정상',
@@ -45,16 +93,32 @@ const text = texts({
     after: (took: string, version: string) => `버전 ${version} 배포 ${took} 후`,
     pass: (names: string) => `${names}에도 영향`,
     all: (field: string, value: string) => `모두 ${field}=${value}`,
+    goesOn: (time: string) => `인시던트는 ${time}부터 진행 중`,
     open: '인시던트 보기',
     times: (count: string) => `${count}회`,
     records: '로그 보기',
   },
 });
 
+/** Most names that a headline lists. The incident page lists all. */
+const NAMES_MAX = 3;
+/** A percentile that has grown by a smaller factor does not show a delay. */
+const GROWTH_MIN = 1.3;
+
 export const took = (nanoseconds: number | null | undefined) => (nanoseconds == null ? '–' : duration(nanoseconds));
 
-/** The share of spans that failed. */
-export const failing = ({ errors, spans }: { errors: number; spans: number }) => errors / Math.max(1, spans);
+/** The share of spans that a fault's query finds. */
+export const affectedShare = ({ affected, spans }: Fault['during']) => affected / Math.max(1, spans);
+
+/** Affected spans in a minute. */
+export function perMinute({ affected }: Fault['during'], time: Fault['counted']): number {
+  const { start, end } = time ? rangeOf(time) : { start: 0, end: 0 };
+  return (affected * 60_000) / Math.max(1000, end - start);
+}
+
+/** A search over exactly this time, so that it counts what a finding counted. */
+export const toSearch = (page: '/traces' | '/logs', q: string, { start, end }: Range) =>
+  href(page, { ...carried(), ...toMoments(start, end), q });
 
 export const toService = (service: string) => hrefOf('/service', service, carried());
 
@@ -62,7 +126,7 @@ export const toService = (service: string) => hrefOf('/service', service, carrie
 export function toFault(fault: Fault, within: Range): string {
   const since = fault.release && fault.release.time < fault.since ? fault.release.time : fault.since;
   // A rare or recurring fault counts as over only after a long calm, which the range must include.
-  const isSparse = fault.episodes > 1 || Math.max(fault.during.errors, fault.during.slow) < 100;
+  const isSparse = fault.episodes > 1 || fault.during.affected < 100;
   const calm =
     fault.until && isSparse
       ? new Date(Math.min(within.end, 3 * Date.parse(fault.until) - 2 * Date.parse(fault.since))).toISOString()
@@ -71,30 +135,76 @@ export function toFault(fault: Fault, within: Range): string {
   return hrefOf('/incident', fault.service, { id: fault.id, at: fault.since, ...carried(), ...minutes });
 }
 
-/** The spans that a fault is about: `calls to redis`, `GET /cart for tenant.id=coral`. */
-export function workOf({ calls, caller, operations, only }: Fault): string {
+export function listed(names: string[], most = NAMES_MAX): string {
+  const shown = names.slice(0, most).join(', ');
+  return names.length > most ? text().andMore(shown, names.length - most) : shown;
+}
+
+/** The spans that a fault is about: `calls to redis`, `GET /cart, GET /items for tenant.id=coral`. */
+export function workOf({ calls, caller, detail, operations, only }: Fault, most = NAMES_MAX): string {
+  const callee = calls?.name ?? (detail?.kind === 'callees' ? listed(detail.names, most) : '');
   const work = caller
     ? text().callsFrom(caller.name)
-    : calls?.name
-      ? text().callsTo(calls.name)
-      : (operations[0] ?? '');
+    : callee
+      ? text().callsTo(callee)
+      : listed(operations, most) || text().requests;
   return only ? text().only(work, only.field, only.value) : work;
 }
 
+export const firstLine = (message: string) => plain(message).split('\n')[0]?.slice(0, 140) ?? '';
+
 export function whatOf(fault: Fault): string {
-  const { during, before } = fault;
-  if (fault.kind === 'failure') return text().fails(workOf(fault), share(failing(during)));
-  // A new version or instance has no past.
-  return before.p95_nano === null
-    ? text().takes(workOf(fault), took(during.p95_nano))
-    : text().slow(workOf(fault), took(during.p95_nano), took(before.p95_nano));
+  const { during, before, detail, is_sampled_unevenly: isUneven } = fault;
+  const [work, names, value] = [workOf(fault), listed(detail?.names ?? []), detail?.value ?? 0];
+  const [part, times] = [share(affectedShare(during)), count(during.affected)];
+  const queue = fault.calls?.name ?? '';
+  switch (fault.kind) {
+    case 'failure': {
+      const what = isUneven ? text().failsTimes(work, times) : text().fails(work, part);
+      return detail?.kind === 'exception' ? `${what} (${names})` : what;
+    }
+    case 'delay': {
+      const name = percentileOf(fault);
+      // A new version or instance has no past.
+      const [now, then] = [during[`${name}_nano`], before[`${name}_nano`]];
+      if (then !== null && (now ?? 0) < then * GROWTH_MIN)
+        return text().someSlow(work, times, count(during.spans), took(fault.slow_from_nano));
+      return text().slow(work, `${name} ${took(now)}`, then === null ? '' : took(then));
+    }
+    case 'refusals':
+      return isUneven ? text().refusesTimes(work, times, names) : text().refuses(work, part, names);
+    case 'wait':
+      return text().waits(queue);
+    case 'missing':
+      return detail?.kind === 'missing_lines'
+        ? text().stoppedLogging(work, firstLine(detail.names[0] ?? ''))
+        : text().skips(work, names);
+    case 'silence':
+      return detail?.kind === 'sent' ? text().sent(text().silent(queue), count(value)) : text().silent(queue);
+    case 'traffic':
+      return text().traffic(short(perMinute(during, fault.counted)), short(perMinute(before, fault.baseline)));
+    case 'backlog':
+      return text().backlog(count(value), names);
+    case 'down':
+      return text().down(names);
+    case 'cpu':
+    case 'memory':
+      return text()[fault.kind](share(value), names);
+  }
+}
+
+/** The 95th percentile, unless it has grown little and the median more. */
+function percentileOf({ during, before }: Fault): 'p50' | 'p95' {
+  const growth = (key: 'p50_nano' | 'p95_nano') => (during[key] ?? 0) / Math.max(1, before[key] ?? Infinity);
+  return growth('p50_nano') > growth('p95_nano') && growth('p95_nano') < 3 ? 'p50' : 'p95';
 }
 
 /** How the same work goes without the value that a fault is limited to; empty for other faults. */
-export function othersOf({ only, kind }: Fault): string {
+export function othersOf({ only, kind, is_sampled_unevenly: isUneven }: Fault): string {
   if (!only) return '';
-  if (kind !== 'failure') return text().othersTake(took(only.others.p95_nano));
-  return only.others.errors > 0 ? text().othersFail(share(failing(only.others))) : text().othersWork;
+  if (kind === 'delay') return text().othersTake(took(only.others.p95_nano));
+  if (only.others.errors === 0) return text().othersWork;
+  return isUneven ? '' : text().othersFail(share(only.others.errors / Math.max(1, only.others.spans)));
 }
 
 export const refusedOf = ({ refusal, caller }: Fault) =>
@@ -106,7 +216,7 @@ export function afterRelease({ since, release }: Fault): string {
     : '';
 }
 
-export function summariseFault(fault: Fault, within: Range): FindingSummary {
+export function summariseFault(fault: Fault, within: Range, affects = fault.passed_on_by): FindingSummary {
   const shared = sharedByAll(fault.shared).filter(
     ({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'),
   );
@@ -115,47 +225,67 @@ export function summariseFault(fault: Fault, within: Range): FindingSummary {
     othersOf(fault),
     fault.episodes > 1 ? text().bursts(fault.episodes) : '',
     afterRelease(fault),
-    fault.passed_on_by.length > 0 ? text().pass(fault.passed_on_by.join(', ')) : '',
+    affects.length > 0 ? text().pass(affects.join(', ')) : '',
     ...shared.slice(0, 2).map(({ field, value }) => text().all(field, value)),
   ];
   const { service, since, until } = fault;
   return {
+    id: `${fault.id} ${fault.until}`,
     href: toFault(fault, within),
     onward: text().open,
     service,
     what: whatOf(fault),
-    isWarning: fault.kind !== 'failure',
+    isWarning: !isOutage(fault),
     since,
     until,
     facts: facts.filter(Boolean),
   };
 }
 
-/** The faults of a range as findings, the most urgent first. */
-export function summariseFaults({ faults }: Pick<Findings, 'faults'>, within: Range): FindingSummary[] {
-  return byUrgency(faults).map((fault) => summariseFault(fault, within));
-}
-
-/** The first line of a new message. */
-export const messageOf = (pattern: NewPattern) => plain(pattern.message).split('\n')[0]?.slice(0, 140) ?? '';
-
-/** New messages in logs as findings, the most urgent first. */
-export function summarisePatterns(patterns: NewPattern[], within: Range): FindingSummary[] {
-  return byUrgency(patterns).map((pattern) => ({
-    href: href('/logs', { ...carried(), ...toIncident(pattern, within), q: pattern.q }),
+export function summarisePattern(pattern: NewPattern, within: Range, affects: string[] = []): FindingSummary {
+  const isWarning = pattern.record?.level === 'warn';
+  return {
+    id: pattern.id,
+    href: toSearch('/logs', pattern.q, countedOf(pattern, within)),
     onward: text().records,
     service: pattern.service,
-    what: messageOf(pattern),
-    isWarning: pattern.record?.level === 'warn',
+    what: text().logs(!isWarning, firstLine(pattern.message)),
+    isWarning,
     since: pattern.since,
     until: pattern.until,
     facts: [
       text().times(count(pattern.records)),
+      ...(affects.length > 0 ? [text().pass(affects.join(', '))] : []),
       ...sharedByAll(pattern.shared)
         .slice(0, 2)
         .map(({ field, value }) => text().all(field, value)),
     ],
-  }));
+  };
+}
+
+export const summarise = (finding: Fault | NewPattern, within: Range, affects?: string[]) =>
+  isFault(finding) ? summariseFault(finding, within, affects) : summarisePattern(finding, within, affects);
+
+/** How the severity of an incident overrides the look of its finding. */
+export const lookOf = ({ severity }: Incident): Pick<FindingSummary, 'isWarning' | 'isMinor'> =>
+  severity === 'critical' ? { isWarning: false } : { isMinor: severity === 'info' };
+
+/** An incident as its cause with its other findings. It leads to the page with the most evidence, or else to its log records. */
+export function summariseIncident(found: Findings, incident: Incident, within: Range): FindingSummary | undefined {
+  const all = findingsOf(found, incident);
+  const [cause, ...others] = all;
+  if (!cause) return undefined;
+  const faults = all.filter(isFault);
+  const fault = faults.find(hasBadSpans) ?? faults[0];
+  const summary = summarise(cause, within, incident.affects);
+  const outlasts = incident.until === null && cause.until !== null;
+  return {
+    ...summary,
+    ...lookOf(incident),
+    ...(fault && { href: toFault(fault, within), onward: text().open }),
+    facts: [...(outlasts ? [text().goesOn(dateTime(Date.parse(incident.since)))] : []), ...summary.facts],
+    related: others.map((finding) => summarise(finding, within, [])),
+  };
 }
 
 /** Where a text leads that was typed on a page without a list: to a trace, to a service, or to a search of the logs. */

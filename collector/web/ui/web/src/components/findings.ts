@@ -1,29 +1,56 @@
-// The server's findings for a range: faults in spans, new messages in logs, and deployments.
+// The server's findings for a range: faults in spans and metrics, new messages in logs, the incidents that join them, and
+// deployments. The server decides their order.
 import { isCut } from '../api/missing';
 import { signal as stated } from '@preact/signals';
 import { get, type Schemas } from '../api/client';
 import { present } from '../frame/file';
 import { rangeParams, type Range } from '../frame/range';
-import { zone } from '../frame/time';
+import { nanoseconds, zone } from '../frame/time';
 import { pipes, servicesIn } from './query-syntax';
 import type { Mark } from './scale';
 
 export type Findings = Schemas['Findings'];
+export type Incident = Findings['incidents'][number];
 export type Fault = Findings['faults'][number];
 export type NewPattern = Findings['patterns'][number];
 type Shared = NonNullable<NewPattern['shared']>[number];
 
-/** How many faults were going on, and when that was counted. The rail shows it. */
-export const goingOn = stated<{ faults: number; time: number } | null>(null);
+/** How many incidents above the severity `info` were going on, and when that was counted. The rail shows it. */
+export const goingOn = stated<{ incidents: number; time: number } | null>(null);
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...rangeParams(range), tz: zone() }, signal);
+  const ongoing = found.incidents.filter(({ until, severity }) => until === null && severity !== 'info');
   if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short))
-    goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
+    goingOn.value = { incidents: ongoing.length, time: present() };
   return found;
 }
 
-/** The ongoing fault, if any. Figures are then counted from its start. */
+export const isFault = (finding: Fault | NewPattern): finding is Fault => 'kind' in finding;
+
+/** The findings of an incident, its cause first. */
+export function findingsOf({ faults, patterns }: Findings, incident: Incident): (Fault | NewPattern)[] {
+  const own = [...faults, ...patterns].filter((finding) => finding.incident === incident.id);
+  return [...own.filter(({ id }) => id === incident.finding), ...own.filter(({ id }) => id !== incident.finding)];
+}
+
+/** Whether a fault's `q` picks the bad spans out of `q_all`. For other kinds both queries find all the work. */
+export const hasBadSpans = ({ kind }: Fault) => kind === 'failure' || kind === 'delay' || kind === 'refusals';
+
+/** Whether work fails or is not done, which is shown in red. */
+export const isOutage = ({ kind }: Fault) => ['failure', 'silence', 'backlog', 'down'].includes(kind);
+
+/** A range of the API in whole milliseconds, rounded outwards. */
+export const rangeOf = ({ start, end }: Findings['range']): Range => ({
+  start: Date.parse(start),
+  end: Number((nanoseconds(end) + 999_999n) / 1_000_000n),
+});
+
+/** The time that a finding's figures are about. Older incident files do not have it. */
+export const countedOf = ({ counted, since, until }: Fault | NewPattern, range: Range): Range =>
+  counted ? rangeOf(counted) : { start: Date.parse(since), end: until ? Date.parse(until) + 1 : range.end };
+
+/** The most harmful ongoing fault, if any. Figures are then counted from its start. */
 export const lasting = (faults: Fault[] | undefined) => faults?.find((fault) => fault.until === null);
 
 /**
@@ -41,11 +68,6 @@ export function concerning(found: Findings, input: string): Findings {
     patterns: found.patterns.filter((pattern) => isNamed(pattern) || ` ${pattern.q} `.includes(` ${query} `)),
     releases: found.releases.filter(isNamed),
   };
-}
-
-/** What goes on comes before what is over; of each the earliest first, as the server has them. */
-export function byUrgency<T extends { until: string | null }>(found: T[]): T[] {
-  return found.toSorted((a, b) => Number(a.until !== null) - Number(b.until !== null));
 }
 
 /** Deployments, to be marked on a chart. */

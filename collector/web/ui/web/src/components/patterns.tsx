@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { get } from '../api/client';
 import { count } from '../frame/figures';
 import { useLoad } from '../frame/load';
-import { carried, type Range } from '../frame/range';
+import { carried, isAutoRefresh, type Range } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { minute } from '../frame/time';
@@ -20,6 +20,8 @@ const text = texts({
     newAt: (time: string) => `first seen ${time}`,
     asBefore: 'seen before',
     rare: 'rare',
+    shapes: (count: string) => `${count} shapes`,
+    moreShapes: (count: string) => `and ${count} more`,
     more: (more: string, fresh: number) => `${more} more, ${fresh || 'none'} new`,
     fewer: 'Show less',
   },
@@ -28,6 +30,8 @@ const text = texts({
     newAt: (time: string) => `${time} 첫 발생`,
     asBefore: '기존 패턴',
     rare: '드묾',
+    shapes: (count: string) => `세부 패턴 ${count}개`,
+    moreShapes: (count: string) => `외 ${count}개`,
     more: (more: string, fresh: number) => `${more}개 더, 새 패턴 ${fresh}개`,
     fewer: '접기',
   },
@@ -90,7 +94,7 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
       if (await wasAbsent(and(q, ofPattern(pattern)), range, signal)) absent.add(pattern);
     return absent;
   });
-  const absent = checked.of === key ? checked.value : undefined;
+  const absent = checked.of === key || isAutoRefresh() ? checked.value : undefined;
   const all = listed.map((one) => ({
     ...one,
     since: absent?.has(one.pattern) ? one.since : null,
@@ -134,6 +138,19 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
                     : text().rare
                   : text().newAt(minute(pattern.since))}
             </span>
+            {pattern.shapes.length > 0 && (
+              <details>
+                <summary>{text().shapes(count(pattern.shape_count))}</summary>
+                {pattern.shapes.map((one) => (
+                  <p key={one.shape}>
+                    <a href={to(and(q, ofPattern(one.shape)))}>{patternText(one.shape)}</a>
+                    <b>{count(one.count)}</b>
+                  </p>
+                ))}
+                {pattern.shape_count > pattern.shapes.length &&
+                  text().moreShapes(count(pattern.shape_count - pattern.shapes.length))}
+              </details>
+            )}
           </li>
         ))}
       </ul>

@@ -13,6 +13,8 @@ export interface Span {
   kind?: 'internal' | 'server' | 'client' | 'producer' | 'consumer';
   status?: 'ok' | 'error';
   status_message?: string;
+  failure?: Schemas['Span']['failure'];
+  uncounted?: Schemas['Span']['uncounted'];
   trace_id: string;
   span_id: string;
   parent_span_id?: string;
@@ -132,21 +134,48 @@ export async function tableOfSpans(params: Params, signal: AbortSignal): Promise
   return getJson('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
 }
 
-/** What finds the calls of something that sends no spans, by the present and the former names of the attributes that name it. */
+const SERVER = ['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'];
+const DESTINATION = ['messaging.destination.name', 'messaging.destination', 'bullmq.queue.name'];
+/** Hosts that are named with their port, because the services on one machine differ only in that. */
+const LOCAL = /^(localhost|::1|0\.0\.0\.0|host\.docker\.internal|127\.[\d.]+):(\d+)$/;
+
+const either = (...conditions: (string | false | undefined)[]) => `(${conditions.filter(Boolean).join(' OR ')})`;
+const equal = (fields: string[], value: string) => fields.map((field) => condition(field, value));
+const having = (field: string, part: string) => `${field}:${JSON.stringify(part)}`;
+
+/** What finds the calls of something that sends no spans, by the attributes that `collector/model/src/peer.rs` names it after. */
 export function callsOf(name: string, kind: Graph['nodes'][number]['kind'] | undefined): string {
-  const any = (fields: string[], value: string) => `(${fields.map((field) => condition(field, value)).join(' OR ')})`;
-  if (kind === 'external')
-    return any(['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'], name).replace(
-      /\)$/,
-      () => ` OR upstream_cluster:${JSON.stringify(name)})`,
-    );
+  const peer = kind === 'external' ? serverOf(name) : kind === 'queue' ? queueOf(name) : databaseOf(name);
+  return `${peer} NOT outrigger.uncounted:*`;
+}
+
+function serverOf(name: string): string {
+  const [, host = '', port] = LOCAL.exec(name) ?? [];
+  const unnamed = either(having('url.full', name), having('http.url', name), condition('rpc.service', name));
+  const ways = either(
+    ...equal(SERVER, name),
+    port && `(${either(...equal(SERVER, host))} ${either(...equal(['server.port', 'net.peer.port'], port))})`,
+    having('upstream_cluster', name),
+    `(${unnamed} NOT ${either(...SERVER.map((field) => `${field}:*`))})`,
+  );
+  // The spans of a server have its address too.
+  return `kind in (client, producer) ${ways}`;
+}
+
+function queueOf(name: string): string {
   const [system = '', ...rest] = name.split('/');
-  const [systems, names] =
-    kind === 'queue'
-      ? [['messaging.system'], ['messaging.destination.name', 'messaging.destination']]
-      : [
-          ['db.system.name', 'db.system'],
-          ['db.namespace', 'db.name'],
-        ];
-  return [any(systems, system), rest.length > 0 && any(names, rest.join('/'))].filter(Boolean).join(' ');
+  // RabbitMQ's destination may go on with a routing key.
+  const to = (queue: string) =>
+    either(...equal(DESTINATION, queue), `${having('messaging.destination.name', `${queue}:`)}*`);
+  const withSystem = [condition('messaging.system', system), rest.length > 0 && to(rest.join('/'))];
+  return either(`(${withSystem.filter(Boolean).join(' ')})`, `(NOT messaging.system:* ${to(name)})`);
+}
+
+function databaseOf(name: string): string {
+  const [system = '', ...rest] = name.split('/');
+  const systems = either(...equal(['db.system.name', 'db.system'], system));
+  if (rest.length === 0) return systems;
+  // A namespace may go on with a schema: `shop|public`.
+  const database = rest.join('/');
+  return `${systems} ${either(...equal(['db.namespace', 'db.name'], database), `${having('db.namespace', `${database}|`)}*`)}`;
 }

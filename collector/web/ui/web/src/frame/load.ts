@@ -2,6 +2,7 @@
 // aborted, which ends the search on the server too. A request that gets no response is retried.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
+import { isAutoRefresh } from './range';
 
 /** How long the old response looks like a good one: quicker changes need no sign. */
 const CALM_MS = 300;
@@ -66,7 +67,8 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     }
     const stop = new AbortController();
     running.current = stop;
-    const late = setTimeout(() => setState((old) => ({ ...old, isLate: true })), CALM_MS);
+    // The old response is still right during an automatic refresh, so it is not dimmed.
+    const late = isAutoRefresh() ? undefined : setTimeout(() => setState((old) => ({ ...old, isLate: true })), CALM_MS);
     setState((old) => ({ ...old, isLoading: true, requested: key }));
     let retry: ReturnType<typeof setTimeout> | undefined;
     latest

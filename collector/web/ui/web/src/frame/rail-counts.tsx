@@ -1,4 +1,4 @@
-// What the rail loads by itself: how many faults go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
+// What the rail loads by itself: how many incidents go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
 import { present } from './file';
 import { useFiringCount } from '../components/alerts';
@@ -9,17 +9,17 @@ import { savedViews, views } from './views';
 
 const text = texts({
   en: {
-    faults: (count: number) => plural(count, 'ongoing incident'),
+    incidents: (count: number) => plural(count, 'ongoing incident'),
     firing: (count: number) => `${count} firing`,
   },
   ko: {
-    faults: (count: number) => `진행 중인 인시던트 ${count}건`,
+    incidents: (count: number) => `진행 중인 인시던트 ${count}건`,
     firing: (count: number) => `발생 중인 알림 ${count}건`,
   },
 });
 
 const WAIT_MS = 2500;
-/** Faults are counted again when their count is this old. Pages that load findings keep it fresh. */
+/** Incidents are counted again when their count is this old. Pages that load findings keep it fresh. */
 const FRESH_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const VIEWS_SHOWN = 6;
@@ -43,17 +43,17 @@ function Count({ of, label }: { of: number | undefined; label: (count: number) =
   ) : null;
 }
 
-export function FaultCount() {
+export function IncidentCount() {
   const [round, setRound] = useState(0);
   useEffect(() => {
     const timer = setInterval(() => document.hidden || setRound((before) => before + 1), FRESH_MS);
     return () => clearInterval(timer);
   }, []);
-  useLoad(`faults ${round}`, async (signal) => {
+  useLoad(`incidents ${round}`, async (signal) => {
     const end = present();
     if (end - (goingOn.peek()?.time ?? 0) > FRESH_MS / 2) await findings({ start: end - HOUR_MS, end }, signal);
   });
-  return <Count of={goingOn.value?.faults} label={text().faults} />;
+  return <Count of={goingOn.value?.incidents} label={text().incidents} />;
 }
 
 export function FiringCount() {

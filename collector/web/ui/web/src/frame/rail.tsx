@@ -4,7 +4,7 @@ import { wantsSignIn } from '../api/client';
 import { pages } from '../pages';
 import { showsFinder, showsKeys } from './keys';
 import type { Page } from './page';
-import { FaultCount, FiringCount, SavedViews, useIsSettled } from './rail-counts';
+import { IncidentCount, FiringCount, SavedViews, useIsSettled } from './rail-counts';
 import { carried } from './range';
 import { href } from './router';
 import { Account } from './sign-in';
@@ -58,7 +58,7 @@ export function Rail({ current }: { current: Page | undefined }) {
                 <a href={href(page.path, carried())} aria-current={page.path === at ? 'page' : undefined}>
                   {page.name[language.value]}
                 </a>
-                {loads && (page.path === '/services' ? <FaultCount /> : page.path === '/alerts' && <FiringCount />)}
+                {loads && (page.path === '/services' ? <IncidentCount /> : page.path === '/alerts' && <FiringCount />)}
               </li>
             ),
         )}

@@ -1,8 +1,9 @@
 // The range of time that a page is about: a distance back from now, or two moments. It stands in the address as `since`, or
 // as `start` and `end`, and applies to all requests of a page.
 import { effect, signal } from '@preact/signals';
-import { present } from './file';
-import { change, param, path, type Changes } from './router';
+import { useEffect } from 'preact/hooks';
+import { isFile, present } from './file';
+import { change, param, path, place, type Changes } from './router';
 
 export interface Range {
   /** Milliseconds since 1970. */
@@ -16,8 +17,31 @@ const USUAL = '1h';
 /** When "now" was, for a range that ends now. A new query, a refresh and a live page move it. */
 export const now = signal(present());
 
+const AUTO_REFRESH_MS = 30_000;
+/** The address at which `now` last moved by itself; null after a refresh by the user. */
+let refreshedAt: object | null = null;
+
 export function refresh(): void {
+  refreshedAt = null;
   now.value = present();
+}
+
+/** True if the latest change of the range was an automatic refresh. */
+export const isAutoRefresh = () => refreshedAt === place.peek();
+
+/** Keeps a range that ends now up to date while the tab is visible. It waits for loads, dialogs and selected text. */
+export function useAutoRefresh({ isLoading }: { isLoading: boolean }): void {
+  const isPaused = isFile || isLoading || param('end') !== '';
+  useEffect(() => {
+    if (isPaused) return undefined;
+    const timer = setInterval(() => {
+      const isInUse = document.querySelector('dialog[open]') || getSelection()?.isCollapsed === false;
+      if (document.hidden || isInUse || present() - now.peek() < AUTO_REFRESH_MS) return;
+      refreshedAt = place.peek();
+      now.value = present();
+    }, 2000);
+    return () => clearInterval(timer);
+  }, [isPaused]);
 }
 
 // Navigating to another page refreshes the range.

@@ -1,7 +1,7 @@
 // Who is signed in, and for which tenant. The session is in a cookie that no script can read. Signing in, signing out and choosing another
 // tenant load the page anew, so nothing of the previous view stays in memory.
 import { computed, effect, signal } from '@preact/signals';
-import { get, open, tenant, wantsSignIn, type Schemas } from '../api/client';
+import { get, open, post, tenant, wantsSignIn, type Schemas } from '../api/client';
 import { go, hrefWith } from './router';
 
 const PATH = '/api/v1/session';
@@ -46,10 +46,6 @@ export async function refresh(): Promise<void> {
     tenant.value = who.tenants[0] ?? '';
     go(hrefWith({}) + location.hash, 'replace');
   }
-}
-
-function post(path: string, body: object): Promise<Response> {
-  return open(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 }
 
 export async function signInWithToken(token: string): Promise<void> {

@@ -1,5 +1,5 @@
 // The API calls of the Alerts page.
-import { getJson, get, open, type Schemas } from '../../api/client';
+import { getJson, get, post, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
@@ -16,16 +16,6 @@ const POINTS = 240;
 /** Curves of a rule that is opened without an alert. */
 const DRAWN = 20;
 export const PAST_DAYS = 30;
-
-async function post(path: string, body: object, signal?: AbortSignal): Promise<unknown> {
-  const response = await open(path, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify(body),
-    signal: signal ?? null,
-  });
-  return response.json();
-}
 
 /** Adds or ends a silence, or removes a saved rule; all views of alerts then load again. */
 export async function alter(path: 'silences/add' | 'silences/end' | 'rules/saved/remove', body: object): Promise<void> {
@@ -137,11 +127,8 @@ export async function past(
   const checked: Schemas['RulesCheck']['rules'] = [];
   let problems: string[] = [];
   for (let first: number | null | undefined = 0; typeof first === 'number';) {
-    const response = (await post(
-      '/api/v1/rules/check',
-      { files, first, ...rangeParams(range) },
-      signal,
-    )) as Schemas['RulesCheck'];
+    const sent = await post('/api/v1/rules/check', { files, first, ...rangeParams(range) }, signal);
+    const response = (await sent.json()) as Schemas['RulesCheck'];
     checked.push(...response.rules);
     [first, problems] = [response.next, response.problems];
   }

@@ -1,9 +1,17 @@
 // The API calls of the incident page. The fault is a finding; everything else is counted from its query.
-import { getJson, get } from '../../api/client';
+import { getJson, get, post, type Schemas } from '../../api/client';
 import { present } from '../../frame/file';
 import type { Range } from '../../frame/range';
 import { countsOf, courseOf, rowsOf, within, type Series } from '../../components/request-series';
-import type { Fault, Findings, NewPattern } from '../../components/findings';
+import { affectedShare, perMinute } from '../../components/finding-text';
+import {
+  countedOf,
+  hasBadSpans,
+  isOutage,
+  type Fault,
+  type Findings,
+  type NewPattern,
+} from '../../components/findings';
 import { width, widthMs } from '../../components/scale';
 import { tableOfSpans, type Span } from '../../components/spans';
 
@@ -11,6 +19,8 @@ const MINUTE = 60_000;
 const BUCKETS = 120;
 /** Services and alerts that get a line. */
 const LANES_MAX = 6;
+/** Most changes that are quoted as evidence. */
+const CHANGES_MAX = 3;
 /** How far back an earlier occurrence is looked for. */
 export const BEFORE_DAYS = 7;
 
@@ -34,22 +44,21 @@ export const servicesOf = (fault: Fault) => [
   ...new Set([fault.service, ...(fault.caller ? [fault.caller.name] : []), ...fault.passed_on_by]),
 ];
 
-/** New messages that began with the fault, in its own service. */
-export function messagesOf({ patterns }: Findings, fault: Fault): NewPattern[] {
-  const isWith = ({ since }: NewPattern) => Math.abs(Date.parse(since) - Date.parse(fault.since)) < 3 * MINUTE;
-  return patterns
-    .filter((pattern) => pattern.service === fault.service && isWith(pattern))
-    .sort((a, b) => b.records - a.records);
-}
+/** The new messages of a fault's incident. */
+export const messagesOf = ({ patterns }: Findings, fault: Fault): NewPattern[] =>
+  patterns.filter(({ incident }) => incident === fault.incident);
 
 export interface Lane {
   service: string;
   series: Pick<Series, 'all' | 'errors' | 'slow'>;
-  /** The share of its requests that failed or were slow during the fault. */
-  part: number;
+  /** The share of its requests that failed or were slow during the fault; null where that says nothing. */
+  part: number | null;
 }
 
-/** The first lane has the fault's own spans below the line. `drawn` is the time that the buckets cover. */
+/** Whether the services above a fault fail because of it. Otherwise they wait. */
+export const spreadsErrors = (fault: Fault) => isOutage(fault) || fault.kind === 'refusals';
+
+/** The first lane has the fault's bad spans below the line, if it has any. `drawn` is the time that the buckets cover. */
 export async function lanesOf(
   fault: Fault,
   range: Range,
@@ -57,33 +66,86 @@ export async function lanesOf(
 ): Promise<{ lanes: Lane[]; drawn: Range }> {
   const [course, own] = await Promise.all([
     courseOf(range, BUCKETS, signal),
-    countsOf(fault.q, range, BUCKETS, signal),
+    hasBadSpans(fault) ? countsOf(fault.q, range, BUCKETS, signal) : null,
   ]);
   const { start, interval } = course;
-  const none = own.map(() => 0);
+  const none = Array.from({ length: Math.max(1, Math.ceil((range.end - start) / interval)) }, () => 0);
   const time = timeOf(fault, range);
   const sum = (of: number[]) =>
     of
       .slice(Math.max(0, Math.floor((time.start - start) / interval)), Math.ceil((time.end - start) / interval))
       .reduce((a, b) => a + b, 0);
   const lanes = servicesOf(fault)
+    // A scraped job or a consumer group need not send spans.
+    .filter((service) => fault.detail?.kind !== 'metric' || course.services.has(service))
     .slice(0, LANES_MAX)
-    .map((service, index): Lane => {
+    .map((service): Lane => {
       const series = course.services.get(service) ?? { all: none, errors: none, slow: none };
-      if (index > 0)
+      if (service !== fault.service)
         return {
           service,
           series,
-          part: sum(fault.kind === 'failure' ? series.errors : series.slow) / Math.max(1, sum(series.all)),
+          part: sum(spreadsErrors(fault) ? series.errors : series.slow) / Math.max(1, sum(series.all)),
         };
+      if (!own) return { service, series, part: null };
       const isFailure = fault.kind === 'failure';
       return {
         service,
         series: { all: series.all, errors: isFailure ? own : none, slow: isFailure ? none : own },
-        part: (isFailure ? fault.during.errors : fault.during.slow) / Math.max(1, fault.during.spans),
+        part: fault.is_sampled_unevenly ? null : affectedShare(fault.during),
       };
     });
   return { lanes, drawn: { start, end: start + none.length * interval } };
+}
+
+/** The values of the metric that a fault is about, as pairs of milliseconds and value. */
+export async function readingsOf(query: string, range: Range, signal: AbortSignal): Promise<[number, number][]> {
+  const { result } = await queryRange(query, range, signal);
+  return (result[0]?.values ?? [])
+    .map(([seconds, value]): [number, number] => [seconds * 1000, Number(value)])
+    .filter(([, value]) => Number.isFinite(value));
+}
+
+async function queryRange(query: string, range: Range, signal: AbortSignal) {
+  const step = Math.max(5000, widthMs(width(range, 240)));
+  const params = { query, start: Math.ceil(range.start / 1000), end: Math.ceil(range.end / 1000), step: step / 1000 };
+  const { data } = (await getJson('/api/v1/query_range', params, signal)) as {
+    data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
+  };
+  return { result: data.result, step };
+}
+
+export type Change = Schemas['GateChange'];
+
+/** The changes in calls that can explain each kind of fault. */
+const EXPLAINING: Partial<Record<Fault['kind'], Change['kind'][]>> = {
+  failure: ['failures', 'new_call', 'vanished_call'],
+  delay: ['calls_per_request', 'duration', 'new_call'],
+  missing: ['vanished_call', 'new_call'],
+};
+
+/** How the calls in a fault's requests have changed since its baseline. */
+export async function changesOf(fault: Fault, signal: AbortSignal): Promise<Change[]> {
+  const { counted, baseline, caller, calls, only, operations } = fault;
+  const kinds = EXPLAINING[fault.kind];
+  if (!kinds || !counted || !baseline || fault.before.spans === 0) return [];
+  const isNamed = (name: string) => operations.length === 0 || operations.includes(name);
+  const callee = caller ? fault.service : calls?.name;
+  // A side is a whole service, so the calls of its other work are taken out.
+  const isOwn = (step: Schemas['SideStep']) =>
+    step.role === 'request' ||
+    (step.role === 'call' &&
+      (callee ? isNamed(step.name) && (caller !== null || step.callee === callee) : isNamed(step.operation)));
+  const side = async (time: Findings['range']) => {
+    const params = { service: caller?.name ?? fault.service, field: only?.field, version: only?.value, ...time };
+    const { figures } = await get('/api/v1/diff/side', params, signal);
+    return { ...figures, steps: figures.steps.filter(isOwn) };
+  };
+  const sides = { new: await side(counted), old: await side(baseline) };
+  const { changes } = (await (await post('/api/v1/diff', sides, signal)).json()) as Schemas['Diff'];
+  return changes
+    .filter(({ kind, effect, peer }) => peer !== null && kinds.includes(kind) && ['worse', 'neutral'].includes(effect))
+    .slice(0, CHANGES_MAX);
 }
 
 /** Attributes that say for whom a request was made. */
@@ -102,7 +164,7 @@ export interface Toll {
 
 export async function tollOf(fault: Fault, range: Range, signal: AbortSignal): Promise<Toll> {
   const table = async (pipes: string): Promise<Record<string, unknown>> => {
-    const response = await tableOfSpans({ q: `${fault.q} | ${pipes}`, ...within(timeOf(fault, range)) }, signal);
+    const response = await tableOfSpans({ q: `${fault.q} | ${pipes}`, ...within(countedOf(fault, range)) }, signal);
     return { ...rowsOf(response)[0], cutShort: response.cut_short };
   };
   const [counted, summary] = await Promise.all([
@@ -129,12 +191,9 @@ export async function tollOf(fault: Fault, range: Range, signal: AbortSignal): P
 }
 
 /** The start of the last five minutes before the incident in which its query matched far more than usual; null for none, undefined if not all could be read. */
-export async function lastTime(
-  fault: Fault,
-  { perMinute, beforePerMinute }: ReturnType<typeof ratesOf>,
-  signal: AbortSignal,
-): Promise<number | null | undefined> {
-  const least = Math.ceil(Math.max(3, (perMinute * 5) / 4, beforePerMinute * 5 * 4));
+export async function lastTime(fault: Fault, signal: AbortSignal): Promise<number | null | undefined> {
+  const rates = ratesOf(fault);
+  const least = Math.ceil(Math.max(3, (rates.perMinute * 5) / 4, rates.beforePerMinute * 5 * 4));
   const end = Date.parse(fault.since) - 5 * MINUTE;
   const q = `${fault.q} | stats count() as n by 5m | where n>=${least} | sort by time desc | limit 1`;
   const table = await tableOfSpans({ q, ...within({ start: end - BEFORE_DAYS * 1440 * MINUTE, end }) }, signal);
@@ -143,20 +202,10 @@ export async function lastTime(
 }
 
 /** Affected spans in a minute, during the fault and before it. */
-export function ratesOf(fault: Fault, found: Findings, range: Range): { perMinute: number; beforePerMinute: number } {
-  const bad = ({ errors, slow }: Fault['during']) => (fault.kind === 'failure' ? errors : slow);
-  const { start, end } = timeOf(fault, range);
-  const perMinute = bad(fault.during) / Math.max(1, (end - start) / MINUTE);
-  // The store may be younger than the time that was compared, so the earlier share is applied to the present traffic.
-  const byShare =
-    (bad(fault.before) / Math.max(1, fault.before.spans)) * (fault.during.spans / Math.max(1, (end - start) / MINUTE));
-  return {
-    perMinute,
-    beforePerMinute: Math.max(
-      byShare,
-      bad(fault.before) / Math.max(1, (start - Date.parse(found.compared_with.start)) / MINUTE),
-    ),
-  };
+export function ratesOf({ during, counted, before, baseline }: Fault): { perMinute: number; beforePerMinute: number } {
+  // The store may be younger than the baseline, so the earlier share is applied to the present traffic too.
+  const byShare = perMinute({ ...during, affected: affectedShare(before) * during.spans }, counted);
+  return { perMinute: perMinute(during, counted), beforePerMinute: Math.max(byShare, perMinute(before, baseline)) };
 }
 
 export interface Rung {
@@ -168,19 +217,11 @@ export interface Rung {
 
 /** The alerts that name one of the services, or that began after the fault did. */
 export async function alertsOf(fault: Fault, range: Range, signal: AbortSignal): Promise<Rung[]> {
-  const step = Math.max(5000, widthMs(width(range, 240)));
-  const params = {
-    query: 'max by (alertname, alertstate, service, service_name, job) (ALERTS)',
-    start: Math.ceil(range.start / 1000),
-    end: Math.ceil(range.end / 1000),
-    step: step / 1000,
-  };
-  const { data } = (await getJson('/api/v1/query_range', params, signal)) as {
-    data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
-  };
+  const query = 'max by (alertname, alertstate, service, service_name, job) (ALERTS)';
+  const { result, step } = await queryRange(query, range, signal);
   const [services, time] = [servicesOf(fault), timeOf(fault, range)];
   const rungs = new Map<string, Rung>();
-  for (const { metric, values } of data.result) {
+  for (const { metric, values } of result) {
     const times = values.map(([seconds]) => seconds * 1000);
     const about = metric.service ?? metric.service_name ?? metric.job?.split('/').at(-1);
     const isAfter =
@@ -209,7 +250,7 @@ export function runsOf(times: number[], step: number): Range[] {
 
 /** Some affected spans, the newest first. The last seconds are left out, since their traces may be incomplete. */
 export async function samplesOf(fault: Fault, range: Range, signal: AbortSignal): Promise<Span[]> {
-  const { start, end } = timeOf(fault, range);
+  const { start, end } = countedOf(fault, range);
   const search = async (until: number) =>
     (await get('/api/v1/spans/search', { q: fault.q, ...within({ start, end: until }), limit: 20 }, signal))
       .records as unknown as Span[];

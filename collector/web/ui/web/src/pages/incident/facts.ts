@@ -1,16 +1,19 @@
 // The facts of an incident, always in the same order: symptom, start, impact, evidence and last occurrence.
 // Each is counted; what is not known is left out. The page and the text for a chat say the same.
 import { present } from '../../frame/file';
-import { bytes, count, duration, share } from '../../frame/figures';
+import { bytes, count, duration, share, short } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
-import { hrefOf, hrefWith } from '../../frame/router';
+import { href, hrefOf, hrefWith } from '../../frame/router';
 import { clock, day, dateTime, zone, zoneName } from '../../frame/time';
 import { toFaultComparison } from '../../components/compare-link';
-import { sharedByAll, type Fault, type NewPattern } from '../../components/findings';
+import { countedOf, hasBadSpans, rangeOf, sharedByAll, type Fault, type NewPattern } from '../../components/findings';
 import { fullest, reasonText, type Instance } from '../../components/instances';
 import {
   afterRelease,
-  messageOf,
+  firstLine,
+  listed,
+  perMinute,
+  toSearch,
   othersOf,
   refusedOf,
   toService,
@@ -18,7 +21,7 @@ import {
   whatOf,
   workOf,
 } from '../../components/finding-text';
-import { BEFORE_DAYS, timeOf, type Lane, type Toll } from './calls';
+import { BEFORE_DAYS, spreadsErrors, timeOf, type Change, type Lane, type Toll } from './calls';
 import { text } from './texts';
 
 const MINUTE = 60_000;
@@ -30,6 +33,7 @@ export interface Known {
   messages: NewPattern[];
   lanes?: Lane[] | undefined;
   toll?: Toll | undefined;
+  changes?: Change[] | undefined;
   /** Those of the fault's service that restarted during it. */
   restarted?: Instance[] | undefined;
   lastTime?: number | null | undefined;
@@ -62,16 +66,57 @@ export function factsOf(known: Known): Fact[] {
   );
 }
 
-function what({ fault, toll }: Known): Fact {
-  const { during, before: earlier } = fault;
-  const isFailure = fault.kind === 'failure';
-  const now = isFailure
-    ? text().failed(workOf(fault), count(during.errors), count(during.spans)) +
-      (toll?.status ? text().withStatus(toll.status) : '')
-    : text().slow(workOf(fault), count(during.slow), count(during.spans), took(fault.slow_from_nano));
-  const then =
-    earlier.spans > 0 && text().earlier(count(isFailure ? earlier.errors : earlier.slow), count(earlier.spans));
-  return { name: text().what, summary: joined([now, then], ', '), links: [] };
+function what(known: Known): Fact {
+  return { name: text().what, summary: symptom(known), links: searchesOf(known) };
+}
+
+function symptom({ fault, toll }: Known): string {
+  const { during, before: earlier, detail, operations } = fault;
+  const isCall = fault.calls || fault.caller || detail?.kind === 'callees';
+  const work = workOf(fault, Infinity) + (isCall && operations.length > 0 ? ` (${operations.join(', ')})` : '');
+  const [bad, all, names] = [count(during.affected), count(during.spans), detail?.names.join(', ') ?? ''];
+  const [value, usual] = [detail?.value ?? 0, detail?.before ?? 0];
+  const compared = (now: string) =>
+    joined([now, earlier.spans > 0 && text().earlier(count(earlier.affected), count(earlier.spans))], ', ');
+  switch (fault.kind) {
+    case 'failure':
+      return compared(text().failed(work, bad, all) + (toll?.status ? text().withStatus(toll.status) : ''));
+    case 'delay':
+      return compared(text().slow(work, bad, all, took(fault.slow_from_nano)));
+    case 'refusals':
+      return compared(text().refused(work, bad, all) + text().withStatus(names));
+    case 'wait':
+      return text().waited(listed(operations, Infinity) || work, took(value), took(usual));
+    case 'missing':
+      return text().lacking(work, firstLine(detail?.names[0] ?? ''), share(value), share(usual));
+    case 'silence':
+    case 'traffic':
+      return text().handled(all, short(perMinute(during, fault.counted)), short(perMinute(earlier, fault.baseline)));
+    case 'backlog':
+      return text().waiting(names, count(value), count(usual));
+    case 'down':
+      return text().unreachable(names);
+    case 'cpu':
+    case 'memory':
+      return text().used(names, share(value), share(usual));
+  }
+}
+
+/** The searches and the metric behind the figures of a symptom. */
+function searchesOf({ fault, range }: Known): Fact['links'] {
+  const { detail, baseline } = fault;
+  const spans = (label: string, q: string, time = countedOf(fault, range)) => ({
+    href: toSearch('/traces', q, time),
+    text: label,
+  });
+  if (detail?.kind === 'metric')
+    return [{ href: href('/metrics', { ...carried(), q: detail.q }), text: text().viewMetric }];
+  if (hasBadSpans(fault)) return [spans(text().affectedSpans, fault.q), spans(text().allSpans, fault.q_all || fault.q)];
+  return [
+    ...(fault.kind === 'silence' ? [] : [spans(text().spansSince, fault.q_all)]),
+    ...(baseline ? [spans(text().spansBefore, fault.q_all, rangeOf(baseline))] : []),
+    ...(detail?.kind === 'sent' ? [spans(text().sentSpans, detail.q)] : []),
+  ];
 }
 
 function since({ fault, range }: Known): Fact {
@@ -80,22 +125,18 @@ function since({ fault, range }: Known): Fact {
     ? text().ended(clock(end), duration(Math.max(1, Math.round((end - start) / 1000)) * 1e9))
     : text().goesOn(dateTime(Math.min(range.end, present())));
   const isBehind = !fault.until && present() - range.end > MINUTE;
+  // A range of many days would make its cells too wide to find a short fault.
+  const later = range.end + Math.max(360 * MINUTE, 3 * (range.end - range.start));
   return {
     name: text().since,
     summary: joined([
       joined([dateTime(start), afterRelease(fault), fault.episodes > 1 && text().bursts(fault.episodes)], ', '),
       state,
     ]),
-    // A range of many days would make its cells too wide to find a short fault.
     links: isBehind
       ? [
           {
-            href: hrefWith(
-              toMoments(
-                range.start,
-                Math.min(present(), range.end + Math.max(360 * MINUTE, 3 * (range.end - range.start))),
-              ),
-            ),
+            href: hrefWith(later < present() ? toMoments(range.start, later) : { end: null }),
             text: text().untilNow,
           },
         ]
@@ -112,9 +153,8 @@ function who({ fault, toll, lanes = [] }: Known): Fact {
       .map(([field, values]) => text().values(count(values), field)),
   ];
   const passed = lanes
-    .slice(1)
-    .filter(({ part }) => part > 0)
-    .map(({ service, part }) => (fault.kind === 'failure' ? text().failsFor : text().waitsFor)(service, share(part)));
+    .filter(({ service, part }) => service !== fault.service && part)
+    .map(({ service, part }) => (spreadsErrors(fault) ? text().failsFor : text().waitsFor)(service, share(part ?? 0)));
   return {
     name: text().who,
     summary: joined([joined(affected, ', '), othersOf(fault), joined(passed, ', ')]),
@@ -122,8 +162,53 @@ function who({ fault, toll, lanes = [] }: Known): Fact {
   };
 }
 
+/** What a fault's detail adds to its symptom. */
+function detailText({ fault: { detail }, changes = [] }: Known): Maybe {
+  if (!detail) return null;
+  const names = detail.names.map(firstLine).join(', ');
+  switch (detail.kind) {
+    case 'exception':
+      return text().exception(names);
+    case 'span':
+      return text().spentIn(names);
+    case 'callees':
+      return text().callees(names);
+    case 'repeats':
+      // The comparison has counted all requests, and the detail only a sample.
+      return (
+        !changes.some(({ kind }) => kind === 'calls_per_request') &&
+        text().repeats(names, count(detail.value), count(detail.before))
+      );
+    case 'missing_spans':
+      return !changes.some(({ kind }) => kind === 'vanished_call') && text().missingSpans(names);
+    case 'missing_lines':
+      return text().missingLines(names);
+    case 'sent':
+      return text().sent(names, count(detail.value));
+    case 'status':
+    case 'wait':
+    case 'metric':
+      return null;
+  }
+}
+
+/** A change in the user's language. Only its English sentence has the name of the call and the percentile. */
+export function changeText({ kind, text: sentence, new: now, old }: Change): string {
+  const split = sentence.lastIndexOf(': ');
+  const [call, percentile] = [sentence.slice(0, split), /\bp\d+/.exec(sentence.slice(split))?.[0] ?? ''];
+  const words: Partial<Record<Change['kind'], string>> = {
+    failures: text().callFails(share(now), share(old)),
+    duration: text().callTakes(percentile, took(now), took(old)),
+    calls_per_request: text().callRepeats(percentile, count(now), count(old)),
+    new_call: text().callIsNew(count(now)),
+    vanished_call: text().callIsGone,
+  };
+  return words[kind] ? `${call}: ${words[kind]}` : sentence;
+}
+
 function why(known: Known): Fact {
-  const { fault, toll, messages, restarted = [] } = known;
+  const { fault, range, toll, messages, changes = [], restarted = [] } = known;
+  const [message] = messages;
   const restarts = restarted.flatMap((one) => one.restarts);
   const reasons = [...new Set(restarts.map(({ reason }) => reasonText(reason)))];
   const full = restarted.toSorted((a, b) => fullest(b) - fullest(a)).find((one) => fullest(one) >= 0.8);
@@ -134,20 +219,25 @@ function why(known: Known): Fact {
     restarts.length > 0 && joined([text().restarted(restarted.length, restarts.length), joined(reasons, ', ')], ': '),
     full?.limit ? text().reached(share(fullest(full)), bytes(full.limit)) : '',
     refusedOf(fault),
-    toll?.message,
+    detailText(known),
+    !fault.detail?.names.includes(toll?.message ?? '') && toll?.message,
+    ...changes.map(changeText),
     joined(
       shared.map(({ field, value }) => text().all(field, value)),
       ', ',
     ),
-    messages[0] && text().logged(messageOf(messages[0])),
+    message && text().logged(firstLine(message.message)),
   ]);
   return {
     name: text().why,
     summary,
     links: [
-      restarts.length > 0
-        ? { href: toService(fault.service), text: text().itsInstances }
-        : { href: toCommon(known), text: text().common },
+      ...(message ? [{ href: toSearch('/logs', message.q, countedOf(message, range)), text: text().viewLogs }] : []),
+      ...(restarts.length > 0 || fault.kind === 'cpu' || fault.kind === 'memory'
+        ? [{ href: toService(fault.service), text: text().itsInstances }]
+        : hasBadSpans(fault)
+          ? [{ href: toCommon(known), text: text().common }]
+          : []),
     ],
   };
 }
@@ -172,7 +262,10 @@ function before({ fault, lastTime }: Known): Fact {
 export function chatText(known: Known, address: string): string[] {
   const { fault } = known;
   const start = Date.parse(fault.since);
-  const head = `${fault.service}: ${text().headline(whatOf(fault), clock(start))} (${day(start)}, ${zoneName(zone())})${fault.until ? '' : `, ${text().going}`}`;
+  const headline = fault.until
+    ? text().between(whatOf(fault), clock(start), clock(Date.parse(fault.until)))
+    : text().headline(whatOf(fault), clock(start));
+  const head = `${fault.service}: ${headline} (${day(start)}, ${zoneName(zone())})${fault.until ? '' : `, ${text().going}`}`;
   // What senders wrote must not add lines of its own.
   return [
     head,

@@ -3,21 +3,33 @@
 import { isFile } from '../../frame/file';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, toMoments, type Range } from '../../frame/range';
+import { carried, now, range, refresh, toMoments, useAutoRefresh, type Range } from '../../frame/range';
 import { go, hrefWith, named, param } from '../../frame/router';
 import { dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
+import { CloseIncident } from '../../components/close-incident';
 import { CopyText } from '../../components/copy-text';
-import { findings, type Fault, type Findings } from '../../components/findings';
+import { findings, findingsOf, hasBadSpans, type Fault, type Findings } from '../../components/findings';
 import { FindingBanner } from '../../components/finding-banner';
 import { fleetOf } from '../../components/instances';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { CreateAlert } from '../../components/create-alert';
-import { destination, summariseFault, toService, whatOf, workOf } from '../../components/finding-text';
+import { destination, lookOf, summarise, toService, whatOf, workOf } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
-import { alertsOf, faultIn, lanesOf, lastTime, messagesOf, ratesOf, servicesOf, tollOf } from './calls';
+import {
+  alertsOf,
+  changesOf,
+  faultIn,
+  lanesOf,
+  lastTime,
+  messagesOf,
+  ratesOf,
+  readingsOf,
+  servicesOf,
+  tollOf,
+} from './calls';
 import { chatText, factsOf, restartedIn, toCommon, type Known } from './facts';
 import { Lanes } from './lanes';
 import { Sample } from './sample';
@@ -29,11 +41,13 @@ export default function IncidentPage() {
   const service = named();
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
-  const { value, error, again, isLate } = useLoad(of, async (signal) => ({
+  const { value, error, again, isLate, isLoading } = useLoad(of, async (signal) => ({
     found: await findings(within, signal),
     range: within,
     of,
+    chosen: JSON.stringify(carried()),
   }));
+  useAutoRefresh({ isLoading });
   const at = Date.parse(param('at'));
   const fault = value && faultIn(value.found, service, param('id'), at);
   useTitle(fault ? `${service}: ${whatOf(fault)}` : text().incident(service));
@@ -53,7 +67,7 @@ export default function IncidentPage() {
       {error && <ErrorNotice error={error} again={again} />}
       {value && fault && (
         <div class={isLate ? 'incident late' : 'incident'}>
-          <Incident key={`${fault.id} ${value.of}`} fault={fault} {...value} />
+          <Incident key={`${fault.id} ${at} ${value.chosen}`} fault={fault} {...value} />
         </div>
       )}
       {value && !fault && (
@@ -77,16 +91,20 @@ export default function IncidentPage() {
 }
 
 function Incident({ fault, found, range: within, of }: { fault: Fault; found: Findings; range: Range; of: string }) {
-  const rates = ratesOf(fault, found, within);
+  const isAboutSpans = hasBadSpans(fault);
+  const metric = fault.detail?.kind === 'metric' ? fault.detail.q : '';
   const lanes = useLoad(of, (signal) => lanesOf(fault, within, signal));
-  const toll = useLoad(of, (signal) => tollOf(fault, within, signal));
+  const toll = useLoad(isAboutSpans ? of : null, (signal) => tollOf(fault, within, signal));
+  const readings = useLoad(metric && of, (signal) => readingsOf(metric, within, signal));
   const fleet = useLoad(of, (signal) => fleetOf(fault.service, within, signal));
   const alerts = useLoad(of, (signal) => alertsOf(fault, within, signal));
-  // Searching a week of spans is the most expensive query, so it runs last. A file has no earlier spans.
-  const before = useLoad(isFile || lanes.isLoading || toll.isLoading ? undefined : of, (signal) =>
-    lastTime(fault, rates, signal),
-  );
-  const loads = [lanes, toll, fleet, alerts];
+  const changes = useLoad(lanes.isLoading || toll.isLoading ? undefined : of, (signal) => changesOf(fault, signal));
+  // Searching a week of spans is the most expensive query, so it runs last, and once. A file has no earlier spans.
+  const isBusy = lanes.isLoading || toll.isLoading || changes.isLoading;
+  const before = useLoad(isFile || !isAboutSpans || isBusy ? undefined : fault.id, (signal) => lastTime(fault, signal));
+  const loads = [lanes, toll, readings, fleet, alerts];
+  const incident = found.incidents.find(({ id }) => id === fault.incident);
+  const related = (incident ? findingsOf(found, incident) : []).filter((finding) => finding !== fault);
   const error = loads.find((load) => load.error)?.error;
   const cutShort = found.cut_short ?? toll.value?.cutShort ?? fleet.value?.cutShort;
   const restarted = restartedIn(fleet.value?.instances ?? [], fault, within);
@@ -96,6 +114,7 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
     messages: messagesOf(found, fault),
     lanes: lanes.value?.lanes,
     toll: toll.value,
+    changes: changes.value,
     restarted,
     lastTime: before.value,
   };
@@ -119,10 +138,23 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
     alerts.value?.length ? text().alerts(alerts.value.length) : '',
     releases.length > 0 ? text().deployments(releases.length) : '',
   ].filter(Boolean);
-  useKeys({ c: () => go(toCommon(known)) });
+  useKeys(isAboutSpans ? { c: () => go(toCommon(known)) } : {});
   return (
     <>
-      <FindingBanner all={[{ ...summariseFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
+      <FindingBanner
+        all={[
+          {
+            ...summarise(fault, within),
+            ...(incident && lookOf(incident)),
+            href: '',
+            onward: '',
+            facts: [],
+            related: related.map((finding) => summarise(finding, within, [])),
+          },
+        ]}
+        none=""
+        isUnfolded
+      />
       <div class="bar">
         <span>
           <b>{text().services(services.length)}</b>
@@ -138,13 +170,16 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
             link={address}
           />
         )}
-        <CreateAlert
-          signal="spans"
-          q={fault.q}
-          name={`${fault.service}: ${workOf(fault)}`}
-          service={fault.service}
-          {...rates}
-        />
+        {isAboutSpans && (
+          <CreateAlert
+            signal="spans"
+            q={fault.q}
+            name={`${fault.service}: ${workOf(fault)}`}
+            service={fault.service}
+            {...ratesOf(fault)}
+          />
+        )}
+        {incident?.is_open && <CloseIncident id={incident.id} />}
       </div>
       {error && <ErrorNotice error={error} again={() => loads.forEach((load) => load.again())} />}
       <dl class="facts">
@@ -172,9 +207,10 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
           releases={releases}
           restarted={restarted}
           alerts={alerts.value ?? []}
+          readings={readings.value ?? []}
         />
       )}
-      <Sample fault={fault} range={within} of={of} traces={toll.value?.traces} />
+      {(isAboutSpans || fault.kind === 'wait') && <Sample fault={fault} range={within} traces={toll.value?.traces} />}
       <section class="chat">
         <h2>
           {text().chat} <span>{text().forChat}</span>

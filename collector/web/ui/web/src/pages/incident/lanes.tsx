@@ -1,10 +1,10 @@
 // One time line: what fails, what was deployed, what restarted, and which alerts fired. A thin alert is pending, a thick one fires.
 import type { ComponentChildren } from 'preact';
-import { bytes, share } from '../../frame/figures';
+import { bytes, count, share } from '../../frame/figures';
 import { carried, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { clock, zone } from '../../frame/time';
-import type { Fault, Findings } from '../../components/findings';
+import { isOutage, type Fault, type Findings } from '../../components/findings';
 import { reasonText, type Instance } from '../../components/instances';
 import { at, ticks } from '../../components/scale';
 import { coloursAmong } from '../../components/services';
@@ -23,26 +23,29 @@ interface Drawn {
   releases: Findings['releases'];
   restarted: Instance[];
   alerts: Rung[];
+  /** The values of the fault's metric, if it is about one. */
+  readings: [number, number][];
 }
 
-export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts }: Drawn) {
+export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts, readings }: Drawn) {
   const colourOf = coloursAmong(lanes.map(({ service }) => service));
   const left = (time: number) => ({ left: `${at(time, drawn) * 100}%` });
   const stretch = ({ start, end }: Range) => ({ ...left(start), right: `${100 - at(end, drawn) * 100}%` });
   const restarts = restarted.flatMap((one) => one.restarts).sort((a, b) => a.time - b.time);
   return (
-    <section class={fault.kind === 'failure' ? 'lanes' : 'lanes slow'} aria-label={text().timeline}>
+    <section class={isOutage(fault) ? 'lanes' : 'lanes slow'} aria-label={text().timeline}>
       <ul>
+        {readings.length > 0 && <Readings fault={fault} readings={readings} drawn={drawn} />}
         {lanes.map(({ service, series, part }, index) => (
           <li key={service}>
             <a class={colourOf(service)} href={toService(service)} title={service}>
               {service}
             </a>
             <Requests series={series} hasOwnScale={index === 0} />
-            {part > 0 ? <b>{share(part)}</b> : <span>0</span>}
+            {part ? <b>{share(part)}</b> : <span>{part}</span>}
           </li>
         ))}
-        <Memory instances={restarted} range={range} drawn={drawn} />
+        {fault.kind !== 'memory' && <Memory instances={restarted} range={range} drawn={drawn} />}
         {restarts.length > 0 && (
           <Event name={text().restarts} end={reasonText(restarts.at(-1)?.reason ?? '')}>
             {restarts.map(({ time }, index) => (
@@ -103,6 +106,23 @@ function Event({ name, end, children }: { name: ComponentChildren; end: string; 
       <span>{name}</span>
       <div>{children}</div>
       <span>{end}</span>
+    </li>
+  );
+}
+
+/** The metric that a fault is about. For a share of a limit, that limit is the dotted line. */
+function Readings({ fault: { kind }, readings, drawn }: Pick<Drawn, 'fault' | 'readings' | 'drawn'>) {
+  const values = readings.map(([, value]) => value);
+  const [peak, isShare] = [Math.max(...values), kind === 'cpu' || kind === 'memory'];
+  const y = (value: number) => 29 - (value / Math.max(1, peak)) * 27;
+  return (
+    <li>
+      <span>{text().readings[kind]}</span>
+      <svg class="memory" viewBox="0 0 1000 30" preserveAspectRatio="none" aria-hidden="true">
+        {isShare && <path class="limit" d={`M0 ${y(1)}H1000`} />}
+        <path d={lineOf(values, (index) => at(readings[index]?.[0] ?? 0, drawn) * 1000, y)} />
+      </svg>
+      <span>{kind !== 'down' && text().peak(isShare ? share(peak) : count(peak))}</span>
     </li>
   );
 }

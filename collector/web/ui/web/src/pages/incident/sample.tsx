@@ -6,7 +6,8 @@ import { useLoad } from '../../frame/load';
 import { carried, type Range } from '../../frame/range';
 import { change, href, param } from '../../frame/router';
 import { precise } from '../../frame/time';
-import type { Fault } from '../../components/findings';
+import { toSearch } from '../../components/finding-text';
+import { countedOf, type Fault } from '../../components/findings';
 import { sign } from '../../components/levels';
 import { bodyText, Message } from '../../components/message';
 import { valueText } from '../../components/query-syntax';
@@ -42,18 +43,9 @@ export function significant(tree: Tree, affected: Node | undefined, warned: Set<
 
 const weight = ({ level }: Record_) => ['warn', 'error', 'fatal'].indexOf(level ?? '');
 
-export function Sample({
-  fault,
-  range,
-  of,
-  traces,
-}: {
-  fault: Fault;
-  range: Range;
-  of: string;
-  traces: number | undefined;
-}) {
-  const samples = useLoad(of, (signal) => samplesOf(fault, range, signal));
+export function Sample({ fault, range, traces }: { fault: Fault; range: Range; traces: number | undefined }) {
+  // The example does not change under the reader when the page refreshes.
+  const samples = useLoad(fault.q, (signal) => samplesOf(fault, range, signal));
   const all = samples.value ?? [];
   const chosen = all.find(({ span_id }) => span_id === param('span')) ?? all[0];
   const {
@@ -112,7 +104,7 @@ export function Sample({
             .filter(([from, to]) => node.children.length === 0 || (to - from) * 50 > tree.length)
             .slice(0, 20);
           const isSlow =
-            fault.kind !== 'failure' &&
+            fault.kind === 'delay' &&
             work.some(([from, to]) => (to - from) * 2 > (affected?.span.duration_nano ?? Infinity));
           return (
             <li
@@ -163,7 +155,7 @@ export function Sample({
             {text().another}
           </button>
         )}
-        <a href={href('/traces', { ...carried(), q: fault.q })}>{text().allTraces}</a>
+        <a href={toSearch('/traces', fault.q, countedOf(fault, range))}>{text().allTraces}</a>
         <a
           href={href('/logs', {
             ...carried(),

@@ -4,7 +4,7 @@ import type { Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { now, range, refresh, since, toIncident, type Range } from '../../frame/range';
+import { now, range, refresh, since, toMoments, type Range } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
@@ -14,8 +14,8 @@ import { completion } from '../../components/completion';
 import { histogram, type Query } from '../../components/counts';
 import { marked } from '../../components/marks';
 import {
-  byUrgency,
   concerning,
+  countedOf,
   findings,
   marks,
   sharedByAll,
@@ -29,7 +29,7 @@ import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { countIn } from '../../components/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { Table } from '../../components/table';
-import { messageOf } from '../../components/finding-text';
+import { firstLine } from '../../components/finding-text';
 import { TraceOffer } from '../../components/trace-offer';
 import { VolumeChart } from '../../components/volume-chart';
 import { CreateAlert } from '../../components/create-alert';
@@ -72,7 +72,7 @@ export default function Logs() {
   const made =
     useLoad(then && `marks ${JSON.stringify(query.range)}`, (signal) => marked(query.range, signal)).value ?? [];
   const found = looked.value && concerning(looked.value, q);
-  const patterns = byUrgency(found?.patterns ?? []);
+  const patterns = found?.patterns ?? [];
   // The notes may know a new warning that is too rare to be a finding.
   const [hasNews, setHasNews] = useState(false);
   // A link may name a record that its range or the first page no longer holds.
@@ -163,12 +163,15 @@ export default function Logs() {
 }
 
 /** A new message as the finding of the page. */
-function summaryOf(pattern: NewPattern, { compared_with, range: { start } }: Findings, within: Range): FindingSummary {
-  const compared = duration((Date.parse(start) - Date.parse(compared_with.start)) * 1e6);
+function summaryOf(pattern: NewPattern, { compared_with }: Findings, within: Range): FindingSummary {
+  const { start, end } = countedOf(pattern, within);
+  const baseline = pattern.baseline ?? compared_with;
+  const compared = duration((Date.parse(baseline.end) - Date.parse(baseline.start)) * 1e6);
   return {
-    href: hrefWith({ ...toIncident(pattern, within), q: pattern.q, open: null, follow: null }),
+    id: pattern.id,
+    href: hrefWith({ ...toMoments(start, end), q: pattern.q, open: null, follow: null }),
     service: pattern.service,
-    what: messageOf(pattern),
+    what: firstLine(pattern.message),
     isWarning: pattern.record?.level === 'warn',
     since: pattern.since,
     until: pattern.until,

@@ -12,6 +12,8 @@ const SERVICE_LABELS = new Map([
   ['traces_service_graph_request_server_seconds', 'server'],
   ['traces_service_graph_request_client_seconds', 'client'],
 ]);
+/** Work without a parent is a request, but a call is not. */
+const IS_REQUEST = '(kind=server OR kind=consumer OR NOT (parent_span_id:* OR kind=client OR kind=producer))';
 const SELECTOR = String.raw`([a-zA-Z_:][\w:]*)(\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\})?`;
 const WHOLE = new RegExp(String.raw`^\s*${SELECTOR}\s*$`);
 const RANGED = new RegExp(String.raw`${SELECTOR}\s*\[`, 'g');
@@ -96,7 +98,7 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
     all.span_name && condition('name', all.span_name),
     all.span_kind && condition('kind', all.span_kind.replace('SPAN_KIND_', '').toLowerCase()),
     all.status_code && (all.status_code === 'STATUS_CODE_ERROR' ? 'status:error' : 'NOT status:error'),
-    /is_request\s*!=\s*"false"/.test(matchers) && '(kind=server OR kind=consumer OR NOT parent_span_id:*)',
+    /is_request\s*!=\s*"false"/.test(matchers) && IS_REQUEST,
     least > 0 && `duration>${least}ms`,
     most < Infinity && `duration<=${most}ms`,
   ];

@@ -27,16 +27,11 @@ export interface Portrait {
   cutShort: string | null;
 }
 
-/** The faults of a service, then those that it passes on or causes for a caller. */
-export function faultsOf({ faults }: Findings, service: string): Fault[] {
-  const isOwn = (fault: Fault) => fault.service === service;
-  return [
-    ...faults.filter(isOwn),
-    ...faults.filter(
-      (fault) => !isOwn(fault) && [...fault.passed_on_by, fault.calls?.name, fault.caller?.name].includes(service),
-    ),
-  ];
-}
+/** The faults of a service, and those that it passes on or causes for a caller. */
+export const faultsOf = ({ faults }: Findings, service: string): Fault[] =>
+  faults.filter((fault) =>
+    [fault.service, ...fault.passed_on_by, fault.calls?.name, fault.caller?.name].includes(service),
+  );
 
 export async function portraitOf(
   service: string,

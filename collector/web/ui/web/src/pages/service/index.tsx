@@ -1,20 +1,20 @@
 // One service: its findings, its requests over time, its operations and instances, its neighbours and what it logs.
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, toSince } from '../../frame/range';
+import { carried, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
 import { go, href, hrefWith, named } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { Alerts } from '../../components/alerts';
 import { QueryBox } from '../../components/query-box';
 import { toComparison, toFaultComparison } from '../../components/compare-link';
-import { findings } from '../../components/findings';
+import { findings, hasBadSpans } from '../../components/findings';
 import { FindingBanner } from '../../components/finding-banner';
 import { fleetOf, isGone, ofJob } from '../../components/instances';
 import { PatternsOf } from '../../components/patterns';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { destination, summariseFaults, summarisePatterns } from '../../components/finding-text';
+import { destination, summarise } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
 import { Neighbours, Sidecar } from './neighbours';
@@ -40,11 +40,12 @@ function Service({ service }: { service: string }) {
   );
   const fleet = useLoad(of, (signal) => fleetOf(service, within, signal));
   const loads = [found, portrait, fleet];
+  useAutoRefresh({ isLoading: loads.some((load) => load.isLoading) });
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
   const fault = portrait.value?.fault ?? faults[0];
   const common =
-    fault?.service === service
+    fault?.service === service && hasBadSpans(fault)
       ? toFaultComparison(fault, within)
       : toComparison({ signal: 'spans', selected: '', slowest: true, among: own, range: within });
   useTitle(service);
@@ -52,13 +53,12 @@ function Service({ service }: { service: string }) {
 
   const series = portrait.value?.course.services.get(service);
   const { instances = [], versions = [], namespaces = [] } = fleet.value ?? {};
-  const summaries = found.value && [
-    ...summariseFaults({ faults }, within),
-    ...summarisePatterns(
-      found.value.patterns.filter((pattern) => pattern.service === service),
-      within,
-    ),
-  ];
+  const patterns = found.value?.patterns.filter((pattern) => pattern.service === service) ?? [];
+  const summaries = found.value?.incidents.flatMap(({ id, severity }) =>
+    [...faults, ...patterns]
+      .filter(({ incident }) => incident === id)
+      .map((finding) => ({ ...summarise(finding, within), isMinor: severity === 'info' })),
+  );
   const running = instances.filter((instance) => !isGone(instance, within)).length;
   const facts = [
     versions.length > 0 && text().versionCount(versions.length),

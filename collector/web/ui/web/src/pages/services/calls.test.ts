@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { stretches } from '../../components/request-series';
+import { withIdle } from './calls';
 import { place } from './layout';
 
 const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
@@ -15,6 +16,20 @@ test('figures are those since a fault began, beside those before it', () => {
   // It began before the range: the time before that is what was usual.
   expect(stretches(range, { since: time(-5) })).toEqual({ shown: range, earlier: { start: -3_600_000, end: 0 } });
   expect(stretches(range, undefined).earlier).toEqual({ start: -3_600_000, end: 0 });
+});
+
+test('a service that fell silent before a fault stays in the table and on the map', () => {
+  const traffic = (names: string[], edges: ReturnType<typeof edge>[]) => ({
+    services: names.map((service) => ({ service, ...figures, rate_per_s: 1, spans: 100, last_time: '' })),
+    graph: { nodes: names.map((name) => ({ name, kind: 'service' as const, ...figures })), edges, cut_short: null },
+  });
+  const { services, graph } = withIdle(traffic(['shop'], []), traffic(['shop', 'pricing'], [edge('shop', 'pricing')]));
+  expect(services).toMatchObject([
+    { service: 'shop', rate_per_s: 1 },
+    { service: 'pricing', rate_per_s: 0, p95_nano: null },
+  ]);
+  expect(graph.nodes).toMatchObject([{ requests: 100 }, { name: 'pricing', requests: 0 }]);
+  expect(place(graph, []).streams.map(({ path }) => path.includes('NaN'))).toEqual([false]);
 });
 
 test('a map holds circles and many services', () => {

@@ -1,8 +1,15 @@
 // The API calls of the Services page: figures, the graph, time series and findings.
 import type { Range } from '../../frame/range';
 import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../components/request-series';
-import { byUrgency, lasting, type Fault, type Findings } from '../../components/findings';
-import { readGraph, readServices, tableOfSpans, type Graph, type ServiceFigures } from '../../components/spans';
+import { lasting, type Fault, type Findings } from '../../components/findings';
+import {
+  readGraph,
+  readServices,
+  tableOfSpans,
+  type Figures,
+  type Graph,
+  type ServiceFigures,
+} from '../../components/spans';
 
 /** What the page shows. With a fault that goes on the figures are those since it began, beside those before. */
 export interface Overview {
@@ -13,7 +20,7 @@ export interface Overview {
   current: Map<string, string>;
   services: ServiceFigures[];
   before: ServiceFigures[];
-  /** Names of all rows: where a fault goes on first, then those that fail most. */
+  /** Names of all rows: the suspects of ongoing incidents first, then those that fail most. */
   order: string[];
   /** The stretch that the figures are about. */
   shown: Range;
@@ -40,34 +47,58 @@ export async function sketch(range: Range, signal: AbortSignal): Promise<Overvie
 export async function overview(range: Range, drawn: Overview, found: Findings, signal: AbortSignal): Promise<Overview> {
   const fault = lasting(found.faults);
   const { shown, earlier } = stretches(range, fault);
-  const [course, current, services, before, graph] = await Promise.all([
+  const [course, current, recent, before, recentGraph] = await Promise.all([
     courseOf(range, 60, signal),
     versionsOf(range, signal),
     fault ? readServices(within(shown), signal) : { services: drawn.services, cut_short: drawn.cutShort },
     readServices(within(earlier), signal),
     fault ? readGraph(within(shown), signal) : drawn.graph,
   ]);
+  const { services, graph } = withIdle({ services: recent.services, graph: recentGraph }, drawn);
   return {
     series: course.services,
     current,
     graph,
     findings: found,
-    services: services.services,
+    services,
     before: before.services,
-    order: orderOf(services.services, graph, fault),
+    order: orderOf(services, graph, found),
     shown,
-    cutShort: services.cut_short ?? graph.cut_short ?? null,
+    cutShort: recent.cut_short ?? graph.cut_short ?? null,
   };
 }
 
-function orderOf(services: ServiceFigures[], { nodes }: Graph, fault?: Fault): string[] {
+type Traffic = Pick<Overview, 'services' | 'graph'>;
+const IDLE = { requests: 0, errors: 0, p50_nano: null, p95_nano: null, p99_nano: null };
+
+/** Adds the services and calls that only the whole range has, without requests, so that a silent service stays in sight. */
+export function withIdle({ services, graph }: Traffic, whole: Traffic): Traffic {
+  const joined = <T extends Figures>(recent: T[], all: T[], keyOf: (one: T) => string, more = {}): T[] => {
+    const known = new Set(recent.map(keyOf));
+    const idle = all.filter((one) => !known.has(keyOf(one)));
+    return [...recent, ...idle.map((one) => ({ ...one, ...IDLE, proxy: undefined, ...more }))];
+  };
+  return {
+    services: joined(services, whole.services, ({ service }) => service, { rate_per_s: 0 }),
+    graph: {
+      ...graph,
+      nodes: joined(graph.nodes, whole.graph.nodes, ({ name }) => name),
+      edges: joined(graph.edges, whole.graph.edges, ({ from, to }) => `${from}\n${to}`),
+    },
+  };
+}
+
+function orderOf(services: ServiceFigures[], { nodes }: Graph, found?: Findings): string[] {
   const all = new Map(
     [...nodes, ...services.map((one) => ({ ...one, name: one.service }))].map((one) => [one.name, one]),
   );
   const failing = ({ errors, requests }: { errors: number; requests: number }) => errors / Math.max(1, requests);
-  const isFaulty = ({ name }: { name: string }) => Number(name === fault?.service);
+  const suspects = (found?.incidents ?? [])
+    .filter(({ until, severity }) => until === null && severity !== 'info')
+    .map(({ service }) => service);
+  const rank = ({ name }: { name: string }) => placeIn(suspects, name);
   return [...all.values()]
-    .sort((a, b) => isFaulty(b) - isFaulty(a) || failing(b) - failing(a) || b.requests - a.requests)
+    .sort((a, b) => rank(a) - rank(b) || failing(b) - failing(a) || b.requests - a.requests)
     .map((one) => one.name);
 }
 
@@ -79,14 +110,14 @@ export function troubleIn({ graph, findings: found, before }: Pick<Overview, 'gr
   troubled: string[];
   slow: Set<string>;
 } {
-  const faults = byUrgency(found?.faults ?? []);
+  const faults = found?.faults ?? [];
   const namesOf = (fault: Fault) => [fault.service, ...(fault.calls?.name ? [fault.calls.name] : [])];
   const usually = new Map(before.map(({ service, p95_nano }) => [service, p95_nano]));
   const slower = graph.nodes
     .filter(({ name, p95_nano }) => isSlower(p95_nano, usually.get(name)))
     .map(({ name }) => name);
   const slow = new Set([
-    ...faults.filter(({ kind, until }) => kind !== 'failure' && until === null).flatMap(namesOf),
+    ...faults.filter(({ kind, until }) => kind === 'delay' && until === null).flatMap(namesOf),
     ...slower,
   ]);
   const share = ({ errors, requests }: { errors: number; requests: number }) => errors / Math.max(1, requests);
@@ -94,7 +125,10 @@ export function troubleIn({ graph, findings: found, before }: Pick<Overview, 'gr
     .filter((node) => share(node) >= FAILING)
     .sort((a, b) => share(b) - share(a))
     .map(({ name }) => name);
-  return { troubled: [...new Set([...faults.map(({ service }) => service), ...failing, ...slow])], slow };
+  return {
+    troubled: [...new Set([...(found?.incidents ?? []).map(({ service }) => service), ...failing, ...slow])],
+    slow,
+  };
 }
 
 /** By service: an ongoing fault of calls that never reached it, and so are not among its own failures. */
@@ -105,6 +139,12 @@ export function unansweredIn(found: Findings | undefined): Map<string, Fault> {
       .map((fault) => [fault.service, fault]),
   );
 }
+
+/** The services that have stopped handling requests or messages. */
+export const silentIn = (found: Findings | undefined) =>
+  new Set(
+    found?.faults.filter(({ kind, until }) => kind === 'silence' && until === null).map(({ service }) => service),
+  );
 
 /** Where a name stands in a list; behind all of it when it is new. */
 export function placeIn(names: string[], name: string): number {

@@ -1,8 +1,8 @@
 // The services: what fails, since when and where it began; the calls between them as streams; and their figures.
-import { useMemo } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import { count, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh } from '../../frame/range';
+import { carried, now, range, refresh, useAutoRefresh, type Range } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { clock, minute, zone } from '../../frame/time';
@@ -10,17 +10,18 @@ import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Alerts } from '../../components/alerts';
 import { isSlower } from '../../components/request-series';
-import { findings, lasting } from '../../components/findings';
-import { FindingBanner } from '../../components/finding-banner';
+import { CloseIncident } from '../../components/close-incident';
+import { countedOf, findings, lasting, type Findings } from '../../components/findings';
+import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
 import { proxyText, refusedCalls, troubleOf } from '../../components/proxies';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { colourOf } from '../../components/services';
 import { callsOf, type ServiceFigures } from '../../components/spans';
 import { Line, Requests } from '../../components/sparkline';
-import { destination, summariseFaults, took, toService } from '../../components/finding-text';
+import { destination, summariseIncident, took, toSearch, toService } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
-import { overview, placeIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
+import { overview, placeIn, silentIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
 import { place, WIDE } from './layout';
 import { Proxies, RefusedCalls } from './proxies';
 import './services.css';
@@ -28,12 +29,14 @@ import './services.css';
 const text = texts({
   en: {
     title: 'Services',
-    calm: 'No new errors or slowdowns in this range.',
+    calm: 'No incidents in this range.',
     steady: (service: string, rate: string) =>
       `${service} has an error rate of ${rate}. The errors began before this range, or there is no earlier data to compare with.`,
     hint: 'Search by service, trace ID or keyword',
     label: 'Search',
     unanswered: (count: string) => `${count} with no response`,
+    idle: 'no requests',
+    silent: 'silent',
     map: 'Service map; the table below has the same data',
     fail: (part: string) => `${part} errors`,
     troubleOnly: (count: string) =>
@@ -57,12 +60,14 @@ const text = texts({
   },
   ko: {
     title: '서비스',
-    calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
+    calm: '이 범위에 인시던트가 없습니다.',
     steady: (service: string, rate: string) =>
       `${service}의 오류율이 ${rate}입니다. 이 범위 이전에 시작되었거나 비교할 이전 데이터가 없습니다.`,
     hint: '서비스, 트레이스 ID 또는 검색어',
     label: '검색',
     unanswered: (count: string) => `응답 없음 ${count}건`,
+    idle: '요청 없음',
+    silent: '처리 중단',
     map: '서비스 맵, 아래 표와 같은 내용',
     fail: (part: string) => `오류 ${part}`,
     troubleOnly: (count: string) =>
@@ -95,6 +100,19 @@ function steady(services: ServiceFigures[]): string {
   return worst ? text().steady(worst.service, share(worst.errors / worst.requests)) : text().calm;
 }
 
+function incidentsOf(found: Findings, within: Range): FindingSummary[] {
+  return found.incidents.flatMap((incident) => {
+    const summary = summariseIncident(found, incident, within);
+    // An incident with a fault is closed on its own page.
+    const isClosedHere = incident.is_open && !found.faults.some((fault) => fault.incident === incident.id);
+    return summary
+      ? [{ ...summary, action: isClosedHere && <CloseIncident key={incident.id} id={incident.id} /> }]
+      : [];
+  });
+}
+
+const isTableInUse = () => document.querySelector('.services:hover, .services :focus') !== null;
+
 export default function Services() {
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
@@ -102,15 +120,21 @@ export default function Services() {
   const found = useLoad(of, (signal) => findings(within, signal));
   const first = useLoad(of, (signal) => sketch(within, signal));
   const [drawn, facts] = [first.of === of ? first.value : undefined, found.of === of ? found.value : undefined];
+  const shownOrder = useRef<string[]>([]);
   const whole = useLoad(drawn && facts ? of : undefined, async (signal) => {
     // Without a request there is nothing that could have changed.
     if (!drawn || !facts || drawn.services.length === 0) return drawn;
     const all = await overview(within, drawn, facts, signal);
     // No row moves away from a person who is about to click it.
-    return document.querySelector('.services:hover, .services :focus') ? { ...all, order: drawn.order } : all;
+    return isTableInUse() ? { ...all, order: shownOrder.current } : all;
   });
   const value = whole.value ?? first.value;
+  shownOrder.current = value?.order ?? [];
   const loads = [found, first, whole];
+  useAutoRefresh({ isLoading: loads.some((load) => load.isLoading) });
+  const incidents = found.value ? incidentsOf(found.value, within) : [];
+  // The list pushes the table down, so it arrives folded while a row is about to be clicked.
+  const isUnfolded = useMemo(() => !isTableInUse(), [found.value === undefined]);
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
   const isLate = whole.value !== undefined && loads.some((load) => load.isLate);
@@ -130,16 +154,11 @@ export default function Services() {
         <TimePicker />
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {value?.services.length !== 0 && (
+      {(value?.services.length !== 0 || incidents.length > 0) && (
         <div class="headline">
           <FindingBanner
-            all={
-              found.value && (value || found.value.faults.length > 0)
-                ? summariseFaults(found.value, within)
-                : error
-                  ? null
-                  : undefined
-            }
+            all={found.value && (value || incidents.length > 0) ? incidents : error ? null : undefined}
+            isUnfolded={isUnfolded}
             none={steady(value?.services ?? [])}
           />
         </div>
@@ -174,6 +193,7 @@ function Map({ overview }: { overview: Overview }) {
   if (map.streams.length === 0) return null;
   const refused = refusedCalls(graph.edges);
   const unanswered = unansweredIn(overview.findings);
+  const silent = silentIn(overview.findings);
   return (
     <>
       <svg class="map" viewBox={`0 0 ${WIDE} ${map.high}`} role="group" aria-label={text().map}>
@@ -206,8 +226,16 @@ function Map({ overview }: { overview: Overview }) {
             <text x={x} y={y + thick + 15}>
               {node.errors > 0 && <tspan class="f">{text().fail(share(node.errors / node.requests))}</tspan>}
               {node.errors > 0 && '  '}
-              {short(node.requests / seconds)}/s{'  '}
-              <tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
+              {silent.has(name) ? (
+                <tspan class="f">{text().silent}</tspan>
+              ) : node.requests === 0 ? (
+                text().idle
+              ) : (
+                <>
+                  {short(node.requests / seconds)}/s{'  '}
+                  <tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
+                </>
+              )}
             </text>
             {kind === 'service' && troubleOf(node.proxy) && (
               <text x={x} y={y + thick + 30}>
@@ -221,7 +249,7 @@ function Map({ overview }: { overview: Overview }) {
             )}
             {!refused.has(name) && unanswered.has(name) && (
               <text class="f" x={x} y={y + thick + (troubleOf(node.proxy) ? 45 : 30)}>
-                {text().unanswered(count(unanswered.get(name)?.during.errors ?? 0))}
+                {text().unanswered(count(unanswered.get(name)?.during.affected ?? 0))}
               </text>
             )}
           </a>
@@ -264,6 +292,7 @@ function Table({
     });
   const refused = refusedCalls(graph.edges);
   const unanswered = unansweredIn(found);
+  const silent = silentIn(found);
   return (
     <table class="services">
       <thead>
@@ -308,7 +337,7 @@ function Table({
               <td>{series && <Requests series={series} />}</td>
               <td>
                 <a href={traces(one)} title={count(one.requests)}>
-                  {short(one.rate_per_s)}
+                  {silent.has(one.service) ? <b>{text().silent}</b> : short(one.rate_per_s)}
                 </a>
               </td>
               <td>
@@ -317,8 +346,8 @@ function Table({
                 </a>
                 {toIt && <RefusedCalls callee={one.service} {...toIt} />}
                 {lost && (
-                  <a class="to-it" href={href('/traces', { ...carried(), q: lost.q })}>
-                    <b>{text().unanswered(count(lost.during.errors))}</b>
+                  <a class="to-it" href={toSearch('/traces', lost.q, countedOf(lost, shown))}>
+                    <b>{text().unanswered(count(lost.during.affected))}</b>
                   </a>
                 )}
               </td>

@@ -6,7 +6,7 @@ vi.mock('../../components/query-box', () => ({ QueryBox: () => null }));
 vi.mock('../../components/alerts', () => ({ Alerts: () => null }));
 vi.mock('../../components/findings', async (original) => ({
   ...(await original<object>()),
-  findings: async () => ({ faults: [], patterns: [], releases: [] }),
+  findings: async () => ({ incidents: [], faults: [], patterns: [], releases: [] }),
 }));
 vi.mock('./calls', async (original) => {
   const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };

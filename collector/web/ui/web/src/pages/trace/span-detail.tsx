@@ -61,6 +61,8 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
         )}
         <Values of={span.attributes} />
       </dl>
+      {span.failure && <p class="remark">{text().failure[span.failure]}</p>}
+      {span.uncounted && <p class="remark">{text().uncounted[span.uncounted]}</p>}
       {span.ends_before_start && <p class="remark">{text().backwards}</p>}
       {(span.events ?? []).map((event, index) => (
         <dl key={index}>

@@ -60,6 +60,15 @@ export const text = texts({
     event: (at: string) => `event at ${at}`,
     link: 'linked trace',
     kind: 'kind',
+    failure: {
+      status_code: 'Counted as failed because of its status code.',
+      error_attribute: 'Counted as failed because of an error attribute.',
+      exception: 'Counted as failed because it recorded an exception.',
+    },
+    uncounted: {
+      duplicate: 'Not counted as a call: another span reports the same call.',
+      connect: 'Not counted as a call: it only obtained a connection.',
+    },
     backwards: 'This span’s end time is before its start time.',
     like: 'Similar traces',
     records: 'Span logs',
@@ -127,6 +136,15 @@ export const text = texts({
     event: (at: string) => `${at} 이벤트`,
     link: '연결된 트레이스',
     kind: '종류',
+    failure: {
+      status_code: '상태 코드에 따라 실패로 집계됩니다.',
+      error_attribute: '오류 속성이 있어 실패로 집계됩니다.',
+      exception: '예외가 기록되어 실패로 집계됩니다.',
+    },
+    uncounted: {
+      duplicate: '다른 스팬과 같은 호출이므로 호출 수에서 제외됩니다.',
+      connect: '연결만 얻은 스팬이므로 호출 수에서 제외됩니다.',
+    },
     backwards: '스팬의 종료 시각이 시작 시각보다 빠릅니다.',
     like: '유사한 트레이스',
     records: '스팬 로그',

@@ -8,12 +8,12 @@ import { tableOfSpans, type TraceSummary } from '../../components/spans';
 
 const CLOCK_MARGIN_MS = 600_000;
 
-/** Spans over time, those that failed below the line. */
+/** Spans over time, those that failed below the line. `total` is null if not all were counted. */
 export async function spansOverTime(
   q: string,
   range: Range,
   signal: AbortSignal,
-): Promise<{ bars: Bar[]; interval: number }> {
+): Promise<{ bars: Bar[]; interval: number; total: number | null }> {
   const step = width(range);
   const response = await tableOfSpans(
     { q: `${q || '*'} | stats count() as n by status, ${step}`, ...rangeParams(range), tz: zone() },
@@ -32,7 +32,9 @@ export async function spansOverTime(
     if (row[status] === 'error') bar.errors += Number(row[n]);
     bars.set(start, bar);
   }
-  return { bars: [...bars.values()].sort((a, b) => a.start - b.start), interval: widthMs(step) };
+  const sorted = [...bars.values()].sort((a, b) => a.start - b.start);
+  const total = response.cut_short ? null : sorted.reduce((sum, { all }) => sum + all, 0);
+  return { bars: sorted, interval: widthMs(step), total };
 }
 
 /** What is near when no span matches: other spellings, one condition less, other times. */

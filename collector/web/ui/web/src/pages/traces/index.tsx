@@ -24,7 +24,7 @@ import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { colourOf } from '../../components/services';
 import { searchTraces, type Span, type TraceSummary } from '../../components/spans';
 import { Table } from '../../components/table';
-import { summariseFaults } from '../../components/finding-text';
+import { summariseFault } from '../../components/finding-text';
 import { traceIdIn } from '../../components/trace-id';
 import { VolumeChart } from '../../components/volume-chart';
 import { TimePicker } from '../../components/time-picker';
@@ -54,6 +54,7 @@ const text = texts({
     more: 'Load more',
     error: 'error',
     columns: 'Columns',
+    matching: (count: string) => plural(count, 'matching span'),
     calm: 'No new errors or slowdowns in this range.',
   },
   ko: {
@@ -72,6 +73,7 @@ const text = texts({
     more: '더 보기',
     error: '오류',
     columns: '열',
+    matching: (count: string) => `일치하는 스팬 ${count}개`,
     calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
   },
 });
@@ -130,6 +132,8 @@ export default function TracesPage() {
     (heat.value
       ? countPicked(heat.value, picked)
       : countIn(spans.value?.bars ?? [], picked, spans.value?.interval ?? 1));
+  // A finding counts spans, and its link must show the same number.
+  const matching = wanted && spans.of === `spans ${of}` ? spans.value?.total : null;
   const compared = onlyErrors
     ? ({ of: 'failed', selected: 'status:error', among: q } as const)
     : order === 'slowest' || /^\*?$/.test(q)
@@ -142,7 +146,7 @@ export default function TracesPage() {
       </QueryBox>
       <Selection signal="spans" query={counted} picked={picked} pick={pick} size={size}>
         <FindingBanner
-          all={faults ? summariseFaults({ faults }, within) : looked.error ? null : undefined}
+          all={faults ? faults.map((fault) => summariseFault(fault, within)) : looked.error ? null : undefined}
           none={services.length === 0 ? text().calm : '\u00a0'}
         />
       </Selection>
@@ -174,6 +178,7 @@ export default function TracesPage() {
                 {found.value && (
                   <>
                     <b>{text().traces(count(traces.length) + (hasMore ? '+' : ''))}</b>,{' '}
+                    {matching ? `${text().matching(count(matching))}, ` : ''}
                     {duration(found.value.took_ms * 1e6)}
                   </>
                 )}

@@ -1,0 +1,141 @@
+//! The tracked incidents of all tenants, and the alert of each. docs/formats/tracked-incidents.md describes the file.
+
+use crate::limits::INCIDENTS_BYTES_MAX;
+use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
+use insights::{FaultKind, Finding, TrackedIncident};
+use model::{CollectorId, LabelSet};
+use rules::{Alert, AlertState};
+use service::ApiError;
+use service::tenant_file::{Entry, TenantFile};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The `alertname` of every incident.
+const ALERT_NAME: &str = "Incident";
+
+/// An incident, with the collector that sends its notifications.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct StoredIncident {
+    pub(crate) incident: TrackedIncident,
+    pub(crate) sender: CollectorId,
+    /// When the sender last wrote it. Another collector takes over an incident that is not renewed.
+    pub(crate) renewed: Timestamp,
+}
+
+impl Entry for StoredIncident {
+    const FILE: &str = "incidents";
+    const FORMAT: StateFormat =
+        StateFormat { magic: *b"OTRINCID", version: 1, bytes_max: INCIDENTS_BYTES_MAX, layout: StateLayout::Single };
+
+    fn name(&self) -> &str {
+        &self.incident.id
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        let bytes = self.incident.encode();
+        out.extend(self.sender.0.to_le_bytes());
+        out.extend(self.renewed.0.to_le_bytes());
+        out.extend((bytes.len() as u64).to_le_bytes());
+        out.extend(bytes);
+    }
+
+    fn read(input: &mut ByteReader<'_>) -> Option<StoredIncident> {
+        let (sender, renewed, length) = (CollectorId(input.u32()?), Timestamp(input.i64()?), input.u64()?);
+        Some(StoredIncident {
+            incident: TrackedIncident::decode(input.take(usize::try_from(length).ok()?)?)?,
+            sender,
+            renewed,
+        })
+    }
+
+    fn bytes(&self) -> usize {
+        1_024 * self.incident.findings.len() + self.incident.encode().len()
+    }
+}
+
+/// The incidents of all tenants that are open, or were lately.
+pub struct Incidents(pub(crate) Arc<TenantFile<StoredIncident>>);
+
+impl Incidents {
+    pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Incidents {
+        Incidents(Arc::new(TenantFile::open(disk, dir)))
+    }
+
+    /// Those of a tenant; none if the file is damaged, which was logged.
+    pub fn of(&self, tenant: &TenantName) -> Vec<TrackedIncident> {
+        self.0.of(tenant).unwrap_or_default().iter().map(|stored| stored.incident.clone()).collect()
+    }
+
+    /// Closes an open incident for good, durably. Blocks for the disk or the bucket.
+    pub fn dismiss(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
+        self.0.change(tenant, |all| {
+            let open = all.iter_mut().find(|stored| stored.incident.id == id && stored.incident.closed.is_none());
+            let message =
+                "no open incident has this id; `outrigger findings` shows the ids of those that can be closed";
+            open.map(|stored| stored.incident.dismiss(now)).ok_or_else(|| ApiError::new(ErrorClass::NotFound, message))
+        })
+    }
+}
+
+/// The labels of an incident's alert. A higher severity makes it a new alert, and the earlier one expires.
+pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
+    let labels = [
+        ("alertname", ALERT_NAME),
+        ("incident", &incident.id),
+        ("service", &incident.service),
+        ("severity", incident.severity.name()),
+    ];
+    LabelSet::new(labels.into_iter().map(|(name, value)| (name.into(), value.into())).collect())
+}
+
+/// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
+pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &str, now: Timestamp) -> Alert {
+    let millis = |time: Timestamp| time.0.div_euclid(1_000_000);
+    let mut alert = Alert::raised(labels, millis(incident.opened), millis(now));
+    if let Some(closed) = incident.closed {
+        alert.state = AlertState::Resolved { at_ms: millis(closed) };
+    }
+    let line = |finding: &Finding| {
+        format!("{}, since {}", finding.headline(), Timestamp(finding.since().0 / 1_000_000_000 * 1_000_000_000))
+    };
+    let mut lines: Vec<String> = incident.findings.iter().map(line).collect();
+    if let Some(fault) = incident.findings.first().and_then(Finding::fault) {
+        lines.extend(
+            fault.release.as_ref().map(|release| format!("version {} was deployed shortly before", release.version)),
+        );
+        lines.extend(
+            (!fault.passed_on_by.is_empty()).then(|| format!("also affects {}", fault.passed_on_by.join(", "))),
+        );
+    }
+    alert.annotations.push(("description".to_owned(), lines.join("\n")));
+    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), first.headline())));
+    // The page of failures or delays has the impact and the traces, and lists the cause.
+    let has_traces = |one: &&Finding| {
+        one.fault()
+            .is_some_and(|fault| matches!(fault.kind, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals))
+    };
+    alert.link = incident
+        .findings
+        .iter()
+        .find(has_traces)
+        .or(incident.findings.first())
+        .filter(|_| !base_url.is_empty())
+        .map(|first| format!("{base_url}{}", path_of(first)));
+    alert
+}
+
+/// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
+fn path_of(finding: &Finding) -> String {
+    let encoded = |text: &str| rules::url_query(text).unwrap_or_default().replace('+', "%20");
+    let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
+    let start = Timestamp(start.0 / 1_000_000_000 * 1_000_000_000);
+    match finding {
+        Finding::Fault(fault) => format!(
+            "/ui/incident/{}?id={}&at={}&start={start}",
+            encoded(&fault.service),
+            encoded(&fault.id),
+            fault.since
+        ),
+        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}", encoded(&pattern.query)),
+    }
+}

@@ -1,0 +1,207 @@
+//! Looks for findings in the background, tracks their incidents, and sends an alert for each.
+//!
+//! Always true:
+//! - a change of an incident is synced before its notification leaves. If the disk fails, the notification leaves anyway;
+//! - all tenants together take at most one part in [`REST_FACTOR`] of a core while no incident is about to open;
+//! - of several collectors on a bucket, one sends an incident's notifications.
+
+use super::{Evaluator, TIMEOUT_MIN};
+use crate::incidents::{StoredIncident, alert_of, labels_of};
+use crate::notifier::AlertBatch;
+use basics::{TenantId, TenantName, Timestamp, error_chain};
+use executor::QueryGuard;
+use insights::{FindingsRequest, FindingsSources, Severity, TrackedIncident, Watch, Watcher};
+use model::TimeRange;
+use service::StopFlag;
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often to check whether a look or a notification is due.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest time between two looks at a tenant.
+const LOOK_INTERVAL: Duration = Duration::from_secs(15);
+/// A tenant rests this many times the CPU time of its look, and less before the look that may open an incident.
+const REST_FACTOR: u32 = 60;
+const PENDING_REST_FACTOR: u32 = 10;
+/// A look that takes less does not count among those that share the time.
+const CHEAP_LOOK: Duration = Duration::from_millis(5);
+/// The range of a look, its time limit and its number of findings.
+const LOOK_RANGE: Duration = Duration::from_secs(15 * 60);
+const LOOK_TIMEOUT: Duration = Duration::from_secs(60);
+const LOOK_FINDINGS: usize = 300;
+/// Data is live once it has been at most this old for this long.
+const FRESH: Duration = Duration::from_secs(60);
+/// The figures of an open incident are saved this often, which also renews it.
+const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+/// Another collector takes over an incident that was not renewed for this long.
+const TAKEOVER: Duration = Duration::from_secs(5 * 60);
+/// Alerts are resent this often, as those of rules are, and an end for this long: longer while a receiver is away.
+const RESEND_INTERVAL: Duration = Duration::from_secs(60);
+const END_RESENT: Duration = Duration::from_secs(15 * 60);
+
+/// The thread that watches findings.
+pub struct IncidentWatcher {
+    evaluator: Evaluator,
+    is_notifying: bool,
+    tenants: BTreeMap<TenantName, Watched>,
+}
+
+#[derive(Default)]
+struct Watched {
+    watcher: Watcher,
+    look_at: Duration,
+    /// The CPU time of the last look.
+    cost: Duration,
+    /// The time between two looks that this cost asks for. Other collectors rest about as long.
+    rest: Duration,
+    /// Since when its data has been fresh, and whether that has ever lasted.
+    fresh_since: Option<Timestamp>,
+    is_live: bool,
+    /// The newest state, while it cannot be saved.
+    unsaved: Option<Arc<Vec<StoredIncident>>>,
+    /// The ids, severities and ends of the incidents that were last sent, and when they are resent.
+    sent: Vec<(String, Severity, Option<Timestamp>)>,
+    resend_at: Duration,
+}
+
+impl IncidentWatcher {
+    pub(super) fn new(evaluator: Evaluator, is_notifying: bool) -> IncidentWatcher {
+        IncidentWatcher { evaluator, is_notifying, tenants: BTreeMap::new() }
+    }
+
+    /// Watches all tenants on the calling thread, until `stop` is set.
+    pub fn run(mut self, stop: &StopFlag) {
+        while !stop.wait(POLL_INTERVAL) {
+            // The process logs about its notifications, so it must not be notified of its own logs.
+            for (name, id) in
+                self.evaluator.tenants.all().into_iter().filter(|(name, _)| *name != TenantName::self_tenant())
+            {
+                let now = self.evaluator.clock.monotonic();
+                let mut watched = self
+                    .tenants
+                    .remove(&name)
+                    .unwrap_or_else(|| Watched { look_at: now + LOOK_INTERVAL, ..Watched::default() });
+                // During the replay, missing data would look like a silence.
+                if now >= watched.look_at && !self.evaluator.ingest.is_replaying() && !stop.is_set() {
+                    let cpu_time =
+                        || service::telemetry::thread_cpu_time().unwrap_or_else(|| self.evaluator.clock.monotonic());
+                    let begun = cpu_time();
+                    if catch_unwind(AssertUnwindSafe(|| self.look((&name, id), &mut watched, stop))).is_err() {
+                        tracing::error!(tenant = %name, "a look for findings has panicked; incidents may be missed");
+                    }
+                    watched.cost = cpu_time().saturating_sub(begun);
+                    let others = self.tenants.values().filter(|other| other.cost > CHEAP_LOOK).count();
+                    let factor = if watched.watcher.is_pending() { PENDING_REST_FACTOR } else { REST_FACTOR };
+                    let share = watched.cost.saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
+                    watched.rest = share.saturating_mul(REST_FACTOR);
+                    watched.look_at = self
+                        .evaluator
+                        .clock
+                        .monotonic()
+                        .saturating_add(share.saturating_mul(factor).max(LOOK_INTERVAL));
+                }
+                if self.is_notifying {
+                    self.notify(&name, &mut watched);
+                }
+                self.tenants.insert(name, watched);
+            }
+        }
+    }
+
+    fn stored(&self, tenant: &TenantName, watched: &Watched) -> Arc<Vec<StoredIncident>> {
+        watched.unsaved.clone().unwrap_or_else(|| self.evaluator.book.incidents.0.of(tenant).unwrap_or_default())
+    }
+
+    fn look(&self, (name, id): (&TenantName, TenantId), watched: &mut Watched, stop: &StopFlag) {
+        let Evaluator { logs, spans, history, clock, memory, book, .. } = &self.evaluator;
+        let (saved, stored, now) =
+            (book.incidents.0.of(name).unwrap_or_default(), self.stored(name, watched), clock.now());
+        let tracked: Vec<TrackedIncident> = stored.iter().map(|one| one.incident.clone()).collect();
+        let (logs, spans, metrics) = (logs.snapshot(id), spans.snapshot(id), history.snapshot(id));
+        let sources =
+            FindingsSources { metrics: Some(&metrics), tracked: &tracked, ..FindingsSources::of(&logs, &spans) };
+        watched.fresh_since = (now.since(sources.newest()) <= FRESH).then(|| watched.fresh_since.unwrap_or(now));
+        // An import is fresh at one look, and its newest record stays the same.
+        watched.is_live |= watched.fresh_since.is_some_and(|since| sources.newest().since(since) >= FRESH);
+        let sources = FindingsSources { watch: Some(Watch { is_live: watched.is_live }), ..sources };
+        let request = FindingsRequest {
+            range: TimeRange { start: now.saturating_sub(LOOK_RANGE), end: now },
+            limit: LOOK_FINDINGS,
+        };
+        let guard = QueryGuard::new(clock.clone(), clock.monotonic() + LOOK_TIMEOUT, stop.flag(), memory.clone());
+        let result = match insights::findings(sources, &request, &guard) {
+            Ok(result) => result,
+            Err(error) => {
+                return tracing::debug!(tenant = %name, error = error_chain(&error), "a look for findings has ended early");
+            }
+        };
+        if let Some(reason) = result.cut_short {
+            tracing::warn!(tenant = %name, reason = reason.name(), "a look for findings was cut short; incidents may be missed");
+        }
+        let (own, takeover) = (self.evaluator.logs.collector(), TAKEOVER.max(watched.rest.saturating_mul(3)));
+        let with_sender = |incident: TrackedIncident| match stored.iter().find(|old| old.incident.id == incident.id) {
+            Some(old) if old.incident.closed.is_some() && incident.closed.is_some() => {
+                StoredIncident { incident, ..old.clone() }
+            }
+            Some(old) if old.sender != own && now.since(old.renewed) < takeover => old.clone(),
+            Some(_) | None => StoredIncident { incident, sender: own, renewed: now },
+        };
+        let next: Vec<StoredIncident> =
+            watched.watcher.advance(&tracked, &result, now).into_iter().map(with_sender).collect();
+        let is_stale = |old: &StoredIncident| {
+            old.sender == own && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
+        };
+        if watched.unsaved.is_none()
+            && !stored.iter().any(is_stale)
+            && next.iter().map(outline).eq(stored.iter().map(outline))
+        {
+            return;
+        }
+        let changed = book.incidents.0.change(name, |all| {
+            // Otherwise a person or another collector was quicker, and the next look starts from their state.
+            if *all == *saved {
+                all.clone_from(&next);
+            }
+            Ok(())
+        });
+        if let (Err(error), None) = (&changed, &watched.unsaved) {
+            tracing::error!(tenant = %name, ?error, "cannot save incidents; their alerts are still sent");
+        }
+        watched.unsaved = changed.is_err().then(|| Arc::new(next));
+    }
+
+    fn notify(&self, tenant: &TenantName, watched: &mut Watched) {
+        let Evaluator { book, clock, external, receivers, logs, .. } = &self.evaluator;
+        let (stored, now) = (self.stored(tenant, watched), clock.now());
+        let is_due = |one: &&StoredIncident| {
+            one.sender == logs.collector()
+                && one.incident.closed.is_none_or(|closed| now.since(closed) < END_RESENT || receivers.is_any_away())
+        };
+        let due: Vec<&TrackedIncident> = stored.iter().filter(is_due).map(|one| &one.incident).collect();
+        let state: Vec<_> =
+            due.iter().map(|incident| (incident.id.clone(), incident.severity, incident.closed)).collect();
+        if state == watched.sent && clock.monotonic() < watched.resend_at {
+            return;
+        }
+        (watched.sent, watched.resend_at) = (state, clock.monotonic() + RESEND_INTERVAL);
+        let base_url =
+            Some(&external.url).filter(|url| !url.is_empty()).or(book.own_url.get()).map_or("", String::as_str);
+        let alerts = due
+            .iter()
+            .map(|incident| alert_of(incident, book.sent_labels(tenant, &labels_of(incident)), base_url, now));
+        self.evaluator.send(AlertBatch {
+            alerts: alerts.collect(),
+            validity: TIMEOUT_MIN,
+            external_url: external.url.clone(),
+        });
+    }
+}
+
+/// What must be saved at once when it changes: all but the figures.
+fn outline(stored: &StoredIncident) -> impl PartialEq {
+    let StoredIncident { incident, sender, .. } = stored;
+    let findings: Vec<_> = incident.findings.iter().map(|one| (one.id(), one.until().is_some())).collect();
+    (&incident.id, incident.severity, incident.closed, *sender, findings)
+}

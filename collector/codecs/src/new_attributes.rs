@@ -1,0 +1,84 @@
+//! Inserts attributes into decoded spans, for what the collector has found out about them.
+
+use model::{AddedAttribute, AddedAttributes, AttributeRows, DecodedRecords, TextColumn, ValueKind};
+
+/// An attribute for the span in `row`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NewAttribute {
+    pub(crate) row: usize,
+    pub(crate) key: NewKey,
+    pub(crate) text: &'static str,
+}
+
+/// The key of a new attribute, which also decides its place.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NewKey {
+    /// It follows the attributes that were sent, and is shown among them.
+    Own(&'static str),
+    /// It follows the span's other fields, so it must come after them in [`AddedAttribute::ALL`].
+    Field(AddedAttribute),
+}
+
+/// Inserts attributes, which are sorted by row and then by place. This copies all attributes of the batch, unless `new` is empty.
+pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute]) {
+    if new.is_empty() {
+        return;
+    }
+    let mut sent = std::mem::take(&mut batch.attributes);
+    let entries = sent.key.len() + new.len();
+    let text_bytes = sent.text.as_parts().0.len() + new.iter().map(|one| one.text.len()).sum::<usize>();
+    let rows = &mut batch.attributes;
+    *rows = AttributeRows {
+        keys: std::mem::take(&mut sent.keys),
+        ends: Vec::with_capacity(sent.ends.len()),
+        key: Vec::with_capacity(entries),
+        kind: Vec::with_capacity(entries),
+        bits: Vec::with_capacity(entries),
+        text: TextColumn::with_capacity(entries, text_bytes),
+    };
+    let mut values = sent.key.iter().zip(&sent.kind).zip(&sent.bits).zip(sent.text.iter());
+    let (mut new, mut numbers) = (new.iter().peekable(), Vec::new());
+    for (row, added) in batch.spans.added.iter_mut().enumerate() {
+        let fields = AddedAttributes(*added).count();
+        for (count, are_fields) in [(sent.entries(row).len().saturating_sub(fields), false), (fields, true)] {
+            values.by_ref().take(count).for_each(|(((key, kind), bits), text)| push(rows, *key, *kind, *bits, text));
+            while let Some(one) = new.next_if(|one| one.row == row && (are_fields || matches!(one.key, NewKey::Own(_))))
+            {
+                let key = number_of(one.key, &mut rows.keys, &mut numbers);
+                push(rows, key, ValueKind::Str, 0, one.text);
+                if let NewKey::Field(field) = one.key {
+                    *added = AddedAttributes(*added).with(field).0;
+                }
+            }
+        }
+        rows.ends.push(narrow(rows.key.len()));
+    }
+}
+
+/// The number of a key in `keys`, where it is added if need be. `known` has the few that were looked up before.
+fn number_of(key: NewKey, keys: &mut Vec<Box<str>>, known: &mut Vec<(NewKey, u32)>) -> u32 {
+    if let Some((_, number)) = known.iter().find(|(other, _)| *other == key) {
+        return *number;
+    }
+    let text = match key {
+        NewKey::Own(text) => text,
+        NewKey::Field(field) => field.key(),
+    };
+    let number = narrow(keys.iter().position(|other| **other == *text).unwrap_or_else(|| {
+        keys.push(text.into());
+        keys.len() - 1
+    }));
+    known.push((key, number));
+    number
+}
+
+fn push(rows: &mut AttributeRows, key: u32, kind: ValueKind, bits: u64, text: &str) {
+    rows.key.push(key);
+    rows.kind.push(kind);
+    rows.bits.push(bits);
+    rows.text.push(text);
+}
+
+fn narrow(number: usize) -> u32 {
+    u32::try_from(number).expect("a request is too short to hold 2^32 attributes")
+}

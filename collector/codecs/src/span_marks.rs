@@ -1,0 +1,235 @@
+//! Decides which spans failed, and which are calls. Services, the graph, findings, journeys, the gate and span metrics all read
+//! the result.
+//!
+//! A span without a status fails if its protocol's status code, an error attribute or an exception says so. It gets the status
+//! `error` and [`AddedAttribute::Failure`]. Where several spans report one call, all but one get [`AddedAttribute::Uncounted`].
+//!
+//! Always true:
+//! - a status that was sent is never changed;
+//! - the result depends on this request alone, so a replay gives the same. Spans of one call end together, and are nearly always
+//!   exported together.
+//!
+//! Start at [`mark`].
+
+use crate::new_attributes::{self, NewAttribute, NewKey};
+use basics::TextHash;
+use model::{
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, DecodedRecords, Peer, PeerKind, SpanKind,
+    SpanStatus, ValueKind,
+};
+use std::collections::HashMap;
+
+/// The codes of gRPC that the semantic conventions count as a server's errors, with their names.
+const GRPC_SERVER_ERRORS: [(u64, &str); 6] = [
+    (2, "UNKNOWN"),
+    (4, "DEADLINE_EXCEEDED"),
+    (12, "UNIMPLEMENTED"),
+    (13, "INTERNAL"),
+    (14, "UNAVAILABLE"),
+    (15, "DATA_LOSS"),
+];
+
+/// What an attribute says.
+#[derive(Debug, Clone, Copy)]
+enum Meaning {
+    HttpStatus,
+    /// Micrometer's class of an HTTP status.
+    HttpOutcome,
+    GrpcStatus,
+    ErrorType,
+    /// The boolean of OpenTracing.
+    ErrorFlag,
+    Statement,
+    Peer(PeerKind),
+}
+
+fn meaning_of(key: &str) -> Option<Meaning> {
+    Some(match key {
+        "http.response.status_code" | "http.status_code" => Meaning::HttpStatus,
+        "outcome" => Meaning::HttpOutcome,
+        "rpc.grpc.status_code" | "rpc.response.status_code" => Meaning::GrpcStatus,
+        "error.type" => Meaning::ErrorType,
+        "error" => Meaning::ErrorFlag,
+        "db.query.text" | "db.statement" => Meaning::Statement,
+        _ => Meaning::Peer(Peer::kind_of_key(key)?),
+    })
+}
+
+/// What the attributes of a span say.
+#[derive(Debug, Default)]
+struct Facts<'a> {
+    /// Whether the status code of its protocol is an error of the server; `None` if no code decides.
+    is_server_error: Option<bool>,
+    has_error_attribute: bool,
+    statement: &'a str,
+    peer: Option<PeerKind>,
+}
+
+/// A client or producer span.
+#[derive(Debug)]
+struct Call<'a> {
+    row: usize,
+    stream: u32,
+    /// Its trace, its own id and that of its parent.
+    ids: (&'a [u8; 16], &'a [u8; 8], &'a [u8; 8]),
+    start: u64,
+    end: u64,
+    facts: Facts<'a>,
+    uncounted: Option<&'static str>,
+}
+
+/// Marks the spans of a request.
+pub(crate) fn mark(batch: &mut DecodedRecords) {
+    let (failures, uncounted) = judge(batch);
+    for (row, _) in &failures {
+        batch.spans.status.get_mut(*row).into_iter().for_each(|status| *status = SpanStatus::Error.number());
+    }
+    let as_field = |field| move |(row, text)| NewAttribute { row, key: NewKey::Field(field), text };
+    let failures = failures.into_iter().map(as_field(AddedAttribute::Failure));
+    let mut marks: Vec<_> = failures.chain(uncounted.into_iter().map(as_field(AddedAttribute::Uncounted))).collect();
+    marks.sort_by_key(|mark| mark.row);
+    new_attributes::insert(batch, &marks);
+}
+
+/// Rows, each with the value of its mark.
+type Marked = Vec<(usize, &'static str)>;
+
+/// The spans that failed without a status, and those that are not counted as calls.
+fn judge(batch: &DecodedRecords) -> (Marked, Marked) {
+    let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| meaning_of(key)).collect();
+    let is_proxy: Vec<bool> = batch.streams.iter().map(|stream| stream.proxy().is_some()).collect();
+    let (mut failures, mut calls, spans) = (Vec::new(), Vec::new(), &batch.spans);
+    let ids = batch.trace_id.iter().zip(&batch.span_id).zip(&spans.parent_span_id);
+    let times = batch.time_unix_nano.iter().zip(&spans.duration);
+    let columns = spans.kind.iter().zip(&spans.status).zip(&batch.stream).zip(ids).zip(times);
+    for (row, ((((kind, status), stream), ((trace, own), parent)), (start, nanos))) in columns.enumerate() {
+        let kind = SpanKind::from_number((*kind).into());
+        // Frameworks record one exception on each of their layers, also where it is handled further up.
+        if kind == SpanKind::Internal && *parent != [0; 8] {
+            continue;
+        }
+        let facts = facts_of(batch, &meanings, row);
+        let failure = (*status == SpanStatus::Unset.number()).then(|| failure_of(batch, row, &facts)).flatten();
+        failures.extend(failure.map(|reason| (row, reason)));
+        if kind.is_call() && is_proxy.get(*stream as usize) == Some(&false) {
+            let is_failed = failure.is_some() || *status == SpanStatus::Error.number();
+            // When no connection can be had, that attempt is all that is left of the call.
+            let is_connect = facts.peer == Some(PeerKind::Database) && !is_failed && is_connect(batch.body.get(row));
+            let (end, uncounted) = (start.saturating_add_signed(*nanos), is_connect.then_some(CONNECT_CALL));
+            calls.push(Call { row, stream: *stream, ids: (trace, own, parent), start: *start, end, facts, uncounted });
+        }
+    }
+    mark_nested(batch, &mut calls);
+    mark_siblings(&mut calls);
+    (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
+}
+
+fn facts_of<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: usize) -> Facts<'a> {
+    let (rows, mut facts) = (&batch.attributes, Facts::default());
+    for entry in rows.entries(row) {
+        let Some(Some(meaning)) = rows.key.get(entry).and_then(|key| meanings.get(*key as usize)) else { continue };
+        let text = rows.text.get(entry);
+        let number = || match rows.kind.get(entry) {
+            Some(ValueKind::Int | ValueKind::Bool) => rows.bits.get(entry).copied(),
+            _ => text.parse().ok(),
+        };
+        match *meaning {
+            Meaning::HttpStatus => {
+                let status = number().filter(|status| (100..600).contains(status));
+                // gRPC reports its errors within a response of 200.
+                facts.is_server_error = facts.is_server_error.max(status.map(|status| status >= 500));
+            }
+            Meaning::HttpOutcome if matches!(text, "SERVER_ERROR" | "CLIENT_ERROR" | "SUCCESS" | "REDIRECTION") => {
+                facts.is_server_error = facts.is_server_error.max(Some(text == "SERVER_ERROR"));
+            }
+            // Python leaves the code at 0 when a handler raises, so that code decides nothing.
+            Meaning::GrpcStatus if number() != Some(0) && text != "OK" => {
+                let is_error = GRPC_SERVER_ERRORS.iter().any(|(code, name)| number() == Some(*code) || text == *name);
+                facts.is_server_error = facts.is_server_error.max(Some(is_error));
+            }
+            Meaning::ErrorType => facts.has_error_attribute |= !text.is_empty(),
+            Meaning::ErrorFlag => {
+                let is_true = rows.kind.get(entry) == Some(&ValueKind::Bool) && number() == Some(1);
+                facts.has_error_attribute |= is_true || text == "true";
+            }
+            Meaning::Statement => facts.statement = text,
+            // A database is named before a queue, and a queue before a server.
+            Meaning::Peer(kind) => facts.peer = Some(facts.peer.map_or(kind, |known| known.min(kind))),
+            Meaning::HttpOutcome | Meaning::GrpcStatus => {}
+        }
+    }
+    facts
+}
+
+/// Why a span without a status has failed. A status code decides alone: a handler that answers "not found" may raise for that.
+fn failure_of(batch: &DecodedRecords, row: usize, facts: &Facts<'_>) -> Option<&'static str> {
+    match facts.is_server_error {
+        Some(is_error) => is_error.then_some("status_code"),
+        None if facts.has_error_attribute => Some("error_attribute"),
+        None => has_exception(batch, row).then_some("exception"),
+    }
+}
+
+fn has_exception(batch: &DecodedRecords, row: usize) -> bool {
+    let added = AddedAttributes(batch.spans.added.get(row).copied().unwrap_or(0));
+    if !added.has(AddedAttribute::Events) {
+        return false;
+    }
+    let from_end = added.iter().skip_while(|field| *field != AddedAttribute::Events).count();
+    let events = batch.attributes.entries(row).nth_back(from_end - 1).map(|entry| batch.attributes.text.get(entry));
+    events.is_some_and(|events| events.contains(r#""name":"exception""#))
+}
+
+fn is_connect(name: &str) -> bool {
+    let last_word = name.rsplit(['.', '-', '_', '/']).next().unwrap_or(name);
+    !name.contains(' ') && last_word.eq_ignore_ascii_case("connect")
+}
+
+/// Of a call within a call, the span that names a database or a queue counts. Otherwise the inner one does: the callee answers it.
+fn mark_nested(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
+    let key = |trace: &[u8; 16], span: &[u8; 8]| u128::from_le_bytes(*trace) ^ u128::from(u64::from_le_bytes(*span));
+    let with_id = calls.iter().enumerate().filter(|(_, call)| *call.ids.1 != [0; 8]);
+    let places: HashMap<u128, usize, TextHash> = with_id.map(|(at, call)| (key(call.ids.0, call.ids.1), at)).collect();
+    let service_of = |call: &Call<'_>| batch.streams.get(call.stream as usize).and_then(|stream| stream.service());
+    let duplicate_of = |(at, inner): (usize, &Call<'_>)| {
+        let above = *places.get(&key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
+        let outer = calls.get(above).filter(|outer| service_of(outer) == service_of(inner))?;
+        match (outer.facts.peer, inner.facts.peer) {
+            _ if inner.uncounted.is_some() => None,
+            (Some(PeerKind::Database | PeerKind::Cache), _) => Some(at),
+            // A job queue that is kept in a cache calls both.
+            (_, Some(PeerKind::Database | PeerKind::Cache)) => None,
+            (Some(PeerKind::Queue), _) | (Some(PeerKind::External), None) => Some(at),
+            (Some(PeerKind::External) | None, _) => Some(above),
+        }
+    };
+    for at in calls.iter().enumerate().filter_map(duplicate_of).collect::<Vec<_>>() {
+        calls.get_mut(at).into_iter().for_each(|call| call.uncounted = call.uncounted.or(Some(DUPLICATE_CALL)));
+    }
+}
+
+/// An ORM and its driver may each report a statement, side by side. The outer span counts.
+fn mark_siblings(calls: &mut [Call<'_>]) {
+    let is_query = |call: &&mut Call<'_>| !call.facts.statement.is_empty() && call.uncounted.is_none();
+    let mut queries: Vec<&mut Call<'_>> = calls.iter_mut().filter(is_query).collect();
+    if queries.windows(2).all(|pair| matches!(pair, [one, next] if one.stream == next.stream)) {
+        return;
+    }
+    queries.sort_unstable_by_key(|call| (call.ids.2, call.ids.0, call.start, std::cmp::Reverse(call.end), call.row));
+    let mut before: Option<&Call<'_>> = None;
+    for inner in queries {
+        let is_duplicate = before.is_some_and(|outer| {
+            // One of them may have a comment appended.
+            let (one, other) = (outer.facts.statement, inner.facts.statement);
+            (outer.ids.0, outer.ids.2) == (inner.ids.0, inner.ids.2)
+                && outer.stream != inner.stream
+                && inner.end <= outer.end
+                && (one.starts_with(other) || other.starts_with(one))
+        });
+        if is_duplicate {
+            inner.uncounted = Some(DUPLICATE_CALL);
+        } else {
+            before = Some(inner);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Adds up the counts of the shapes that [`join_shapes`] joins.
+
+use super::tally::{CountedPattern, PatternCell};
+use filter::QueryGuard;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::Arc;
+use text_index::{JOINING_BYTES_PER_BYTE, JoinedShapes, join_shapes};
+
+/// Most shapes that are joined, and most bytes of them. This bounds the time; rarer shapes stay patterns of their own.
+const JOINED_SHAPES_MAX: usize = 50_000;
+const JOINED_BYTES_MAX: usize = 2 << 20;
+
+/// The records of one or more shapes.
+#[derive(Debug)]
+pub struct JoinedPattern {
+    /// All of them. Its `shape` is the text of the pattern.
+    pub all: CountedPattern,
+    /// Its shapes with their counts, the most frequent first.
+    pub shapes: Vec<(Arc<str>, u64)>,
+}
+
+/// Joins the shapes of one service, or of all services if these were not counted apart. A shape may occur more than once.
+pub fn join_patterns(counted: Vec<CountedPattern>, guard: &QueryGuard) -> Vec<JoinedPattern> {
+    let mut places: HashMap<Arc<str>, usize> = HashMap::new();
+    let mut distinct: Vec<CountedPattern> = Vec::new();
+    for one in counted {
+        match *places.entry(one.shape.clone()).or_insert(distinct.len()) {
+            place if place < distinct.len() => distinct[place].append(one),
+            _ => distinct.push(one),
+        }
+    }
+    distinct.sort_by_cached_key(|one| (Reverse(one.count()), one.shape.clone()));
+    let groups = groups_of(&distinct.iter().map(|one| &*one.shape).collect::<Vec<_>>(), guard);
+    let mut distinct: Vec<Option<CountedPattern>> = distinct.into_iter().map(Some).collect();
+    let joined = groups.into_iter().filter_map(|JoinedShapes { pattern, shapes }| {
+        let members: Vec<CountedPattern> = shapes.iter().filter_map(|index| distinct[*index].take()).collect();
+        let shapes = members.iter().map(|one| (one.shape.clone(), one.count())).collect();
+        let mut members = members.into_iter();
+        let mut all = CountedPattern { shape: pattern.into(), ..members.next()? };
+        members.for_each(|one| all.append(one));
+        all.cells.sort_by_key(|cell| cell.cell);
+        all.cells.dedup_by(|next, known| {
+            let is_same = next.cell == known.cell;
+            if is_same {
+                let (first, last) = (known.first.min(next.first), known.last.max(next.last));
+                *known = PatternCell { count: known.count + next.count, first, last, ..*known };
+            }
+            is_same
+        });
+        Some(JoinedPattern { all, shapes })
+    });
+    joined.collect()
+}
+
+/// Joins shapes, of which the most frequent come first. Where memory is short, fewer are joined.
+pub(crate) fn groups_of(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
+    let free_bytes = usize::try_from(guard.free_bytes()).unwrap_or(usize::MAX) / JOINING_BYTES_PER_BYTE / 2;
+    let mut bytes = 0;
+    let fits = |shape: &&&str| {
+        bytes += shape.len();
+        bytes <= JOINED_BYTES_MAX.min(free_bytes)
+    };
+    let count = shapes.iter().take(JOINED_SHAPES_MAX).take_while(fits).count();
+    let memory =
+        guard.reserve((shapes[..count].iter().map(|shape| shape.len()).sum::<usize>() * JOINING_BYTES_PER_BYTE) as u64);
+    let count = if memory.is_ok() { count } else { 0 };
+    let alone = |index: usize| JoinedShapes { pattern: shapes[index].to_owned(), shapes: vec![index] };
+    join_shapes(&shapes[..count]).into_iter().chain((count..shapes.len()).map(alone)).collect()
+}
+
+impl CountedPattern {
+    /// Adds other records. The cells are then out of order.
+    fn append(&mut self, mut other: CountedPattern) {
+        self.cells.append(&mut other.cells);
+        self.newest = self.newest.max(other.newest);
+    }
+}

@@ -1,0 +1,190 @@
+//! Incidents from their opening to their closing, as a watcher sees them.
+
+use super::scene::*;
+use super::*;
+
+/// What a look has changed: the minute, and whether an incident opened or closed.
+type Event = (i64, &'static str);
+
+/// A request every three seconds, or none where `fails` says nothing. Another service is always heard.
+fn api(minutes: i64, fails: impl Fn(i64) -> Option<bool>) -> Scene {
+    Scene::of(minutes * 60, |second| {
+        let api = fails(second).map(|fails| failed_if(fails, request("api", "GET /", 20)));
+        of_trace(2, [request("other", "GET /", 5)]).chain(api).filter(|_| second % 3 == 0).collect()
+    })
+}
+
+/// Looks at each of these seconds. Only the stored form of incidents lasts from one look to the next.
+fn watch(scene: &Scene, seconds: impl Iterator<Item = i64>, tracked: &mut Vec<TrackedIncident>) -> Vec<Event> {
+    let (mut watcher, mut events) = (Watcher::default(), Vec::new());
+    let open = |all: &[TrackedIncident]| all.iter().filter(|one| one.closed.is_none()).count();
+    for second in seconds {
+        let result = scene.look_at(second, tracked, Some(Watch { is_live: true }));
+        let next = watcher.advance(tracked, &result, scene.time(second));
+        events.extend(
+            (open(&next) != open(tracked))
+                .then_some((second / 60, if open(&next) > open(tracked) { "opens" } else { "closes" })),
+        );
+        *tracked = next.iter().map(|one| TrackedIncident::decode(&one.encode()).unwrap()).collect();
+    }
+    events
+}
+
+#[test]
+fn an_incident_opens_stays_open_for_hours_and_closes_after_its_recovery() {
+    let scene = api(400, |second| Some((60 * 60..390 * 60).contains(&second) && second % 2 == 0));
+    let mut tracked = Vec::new();
+    assert_eq!(watch(&scene, (58 * 60..63 * 60).step_by(30), &mut tracked), [(61, "opens")]);
+    let opened = tracked[0].clone();
+    assert_eq!(watch(&scene, (70 * 60..390 * 60).step_by(20 * 60), &mut tracked), []);
+    let result = scene.look_at(389 * 60, &tracked, None);
+    scene.check_numbers(&result);
+    let [incident] = &result.incidents[..] else { panic!("{result:#?}") };
+    assert_eq!((&incident.id, incident.since, incident.until), (&opened.id, scene.time(60 * 60), None));
+    assert_eq!(incident.title, "api: 50% errors in GET /");
+    assert_eq!(watch(&scene, (390 * 60..400 * 60).step_by(60), &mut tracked), [(392, "closes")]);
+}
+
+#[test]
+fn an_outage_of_130_minutes_is_found_without_a_watcher() {
+    let result = api(370, |second| Some(second >= 240 * 60 && second % 2 == 0)).look();
+    let titles: Vec<_> = result.incidents.iter().map(|one| (&*one.title, one.until)).collect();
+    assert_eq!(titles, [("api: 50% errors in GET /", None)]);
+}
+
+#[test]
+fn a_modest_rise_does_not_flap() {
+    for seed in 1..=2 {
+        let mut chance = testkit::faulty_disk::Chance::new(seed);
+        let scene = Scene::of(60 * 60, |second| {
+            vec![failed_if(chance.number() % 100 < if second < BEGINS { 8 } else { 22 }, request("api", "GET /", 20))]
+        });
+        let events = watch(&scene, (28 * 60..60 * 60).step_by(50), &mut Vec::new());
+        assert!(matches!(events[..], [(30..=40, "opens")]), "{seed}: {events:?}");
+    }
+}
+
+#[test]
+fn missing_data_is_not_recovery() {
+    let scene = api(120, |second| (second < 35 * 60).then_some(second >= BEGINS));
+    let mut tracked = Vec::new();
+    assert_eq!(watch(&scene, (30 * 60..33 * 60).step_by(30), &mut tracked), [(31, "opens")]);
+    let id = tracked[0].id.clone();
+    watch(&scene, (35 * 60..120 * 60).step_by(10 * 60), &mut tracked);
+    assert!(tracked.iter().all(|one| one.closed.is_none()) && tracked[0].id == id, "{tracked:#?}");
+}
+
+#[test]
+fn requests_that_fail_early_are_no_recovery_from_a_delay() {
+    let scene = Scene::of(45 * 60, |second| {
+        let took = if (BEGINS..ENDS).contains(&second) { 900 } else { 20 };
+        (second % 2 == 0).then(|| failed_if(second >= ENDS, request("api", "GET /", took))).into_iter().collect()
+    });
+    let is_slow = |one: &Fault| one.kind == FaultKind::Delay && one.until.is_none();
+    assert!(scene.look().faults.iter().any(is_slow));
+    let mut tracked = Vec::new();
+    watch(&scene, (31 * 60..45 * 60).step_by(60), &mut tracked);
+    assert!(tracked.iter().flat_map(|one| &one.findings).filter_map(Finding::fault).any(is_slow), "{tracked:#?}");
+}
+
+#[test]
+fn a_fault_that_turns_out_to_be_that_of_one_statement_stays_one_incident() {
+    let scene = Scene::of(ENDS, |second| {
+        let took = if second >= BEGINS { 300 } else { 3 };
+        let by_isbn = with(query("library", 2, (0, took)), "db.statement", "SELECT by isbn");
+        let others =
+            (3..8).map(|id| with(query("library", id, (took + i64::from(id) * 3, 3)), "db.statement", "SELECT by id"));
+        others.chain([by_isbn, request("library", "GET /", took + 30)]).collect()
+    });
+    let mut tracked = Vec::new();
+    assert_eq!(watch(&scene, (BEGINS + 20..ENDS).step_by(20), &mut tracked), [(30, "opens")]);
+    let [finding] = &tracked[0].findings[..] else { panic!("{tracked:#?}") };
+    assert!(
+        finding.headline().starts_with("library: calls to mysql for db.statement=SELECT by isbn slow"),
+        "{finding:#?}"
+    );
+}
+
+#[test]
+fn an_error_that_stops_because_its_service_is_gone_has_not_recovered() {
+    let scene = Scene::of(60 * 60, |second| {
+        let (severity, text) = if second < BEGINS { (9, "saved") } else { (17, "disk full") };
+        [line("store", 1, severity, text)].into_iter().filter(|_| second % 3 == 0 && second < 40 * 60).collect()
+    });
+    let events = watch(&scene, (30 * 60..60 * 60).step_by(30), &mut Vec::new());
+    assert!(matches!(events[..], [(_, "opens")]), "{events:?}");
+}
+
+#[test]
+fn trouble_that_comes_back_is_the_same_incident_and_then_needs_a_longer_calm() {
+    let scene = api(70, |second| Some([30..33, 45..48].iter().any(|minutes| minutes.contains(&(second / 60)))));
+    let mut tracked = Vec::new();
+    let events = watch(&scene, (29 * 60..44 * 60).step_by(30), &mut tracked);
+    assert!(matches!(events[..], [(31, "opens"), (35..=37, "closes")]), "{events:?}");
+    let id = tracked[0].id.clone();
+    let events = watch(&scene, (44 * 60..58 * 60).step_by(30), &mut tracked);
+    assert!(matches!(events[..], [(45..=46, "opens")]), "{events:?}");
+    assert_eq!(tracked.iter().map(|one| (&one.id, one.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
+}
+
+#[test]
+fn trouble_that_comes_back_while_its_end_is_still_in_the_range_is_open_again() {
+    let scene = api(48, |second| Some((30..35).contains(&(second / 60)) || second >= 41 * 60));
+    let events = watch(&scene, (30 * 60..48 * 60).step_by(30), &mut Vec::new());
+    assert!(matches!(events[..], [(31, "opens"), (_, "closes"), (41..=42, "opens")]), "{events:?}");
+}
+
+#[test]
+fn a_warning_becomes_critical_when_its_service_fails() {
+    let scene =
+        api(45, |second| Some(second >= 42 * 60))
+            .with_series("process_resident_memory_bytes", &[("job", "api")], |second| {
+                if second < BEGINS { 300.0 } else { 930.0 }
+            })
+            .with_series("container_memory_usage_limit_bytes", &[("job", "api")], |_| 1_000.0);
+    let mut tracked = Vec::new();
+    for (minutes, severity) in [(31..34, "warning"), (43..45, "critical")] {
+        watch(&scene, minutes.map(|minute| minute * 60), &mut tracked);
+        assert_eq!(tracked.iter().map(|one| one.severity.name()).collect::<Vec<_>>(), [severity]);
+    }
+}
+
+#[test]
+fn a_sender_that_delivers_in_batches_is_taken_for_silent_only_once() {
+    let (mut watcher, mut tracked, mut opened) = (Watcher::default(), Vec::<TrackedIncident>::new(), 0);
+    for now in (600..1_200).step_by(20) {
+        let scene = api(20, |second| (second < now / 120 * 120).then_some(false));
+        let result = scene.look_at(now, &tracked, Some(Watch { is_live: true }));
+        tracked = watcher.advance(&tracked, &result, scene.time(now));
+        opened += tracked.iter().filter(|one| one.opened == scene.time(now)).count();
+    }
+    assert_eq!(opened, 1);
+}
+
+#[test]
+fn an_incident_that_a_person_has_closed_stays_closed() {
+    let scene = api(60, |second| Some(second >= BEGINS));
+    let mut tracked = Vec::new();
+    watch(&scene, (30 * 60..33 * 60).step_by(30), &mut tracked);
+    tracked[0].dismiss(scene.time(33 * 60));
+    assert_eq!(watch(&scene, (34 * 60..60 * 60).step_by(120), &mut tracked), []);
+}
+
+/// Written by the version in its name, and never changed: it must open in every later one.
+#[test]
+fn the_sample_of_a_tracked_incident_opens() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats/tracked-incidents-1/incident");
+    let incident = TrackedIncident::decode(&std::fs::read(path).unwrap()).unwrap();
+    let headlines: Vec<String> = incident.findings.iter().map(Finding::headline).collect();
+    assert_eq!(headlines, ["shop: 100% errors in calls to mysql", "shop: new error: no database"]);
+    assert_eq!((incident.opened, incident.closed, incident.severity.name()), (NOW, None, "critical"));
+}
+
+#[test]
+fn a_stored_incident_that_is_cut_off_is_refused() {
+    let mut tracked = Vec::new();
+    watch(&api(33, |second| Some(second >= BEGINS)), (31 * 60..33 * 60).step_by(60), &mut tracked);
+    let bytes = tracked[0].encode();
+    assert_eq!(TrackedIncident::decode(&bytes).as_ref(), Some(&tracked[0]));
+    assert!((0..bytes.len()).all(|length| TrackedIncident::decode(&bytes[..length]).is_none()));
+}

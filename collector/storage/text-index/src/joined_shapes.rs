@@ -1,0 +1,165 @@
+//! Joins shapes that one statement of a program has logged into a pattern. Stored shapes stay as they are.
+//!
+//! A shape keeps every word without a digit, so paths, host names, weekdays and the names of users each make a shape of their own.
+//! Two rules join them:
+//! 1. A token is a value if it has a variable, is a path or a dotted name, or is a day, a month or a unit of size. Values in a row
+//!    are one. Shapes with the same words and values are joined.
+//! 2. Patterns that differ in one token, not the first, are joined if two words remain, and if there are [`VARIANTS_MIN`] of them
+//!    or one has a value there.
+//!
+//! Always true: a pattern with one shape is that shape, and each fixed text of a pattern is in all of its shapes.
+//!
+//! Start at [`join_shapes`].
+
+use crate::splitter::PLACEHOLDER;
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
+
+/// Fewer different words in one place are more likely different messages: `started`, `stopped`.
+const VARIANTS_MIN: usize = 4;
+/// The words that must remain in a pattern.
+const WORDS_MIN: usize = 2;
+/// A shape with more tokens, such as a stack trace, is joined by the first rule only.
+const TOKENS_MAX: usize = 64;
+/// The memory that joining takes for each byte of the shapes, at most.
+pub const JOINING_BYTES_PER_BYTE: usize = 48;
+
+const VALUE_WORDS: [&str; 28] = [
+    "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep",
+    "Oct", "Nov", "Dec", "B", "kB", "KB", "MB", "GB", "TB", "KiB", "MiB", "GiB",
+];
+
+/// Shapes that are one pattern.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JoinedShapes {
+    /// The text that they share, with [`PLACEHOLDER`] where they differ.
+    pub pattern: String,
+    /// Their indexes, ascending.
+    pub shapes: Vec<usize>,
+}
+
+/// A word, or `None` for a value.
+type Tokens<'a> = Vec<Option<&'a str>>;
+
+/// Joins distinct shapes. The patterns are in the order of their first shapes; which are joined does not depend on that order.
+pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
+    let mut by_tokens: HashMap<Tokens<'_>, Vec<usize>> = HashMap::new();
+    for (index, shape) in shapes.iter().enumerate() {
+        by_tokens.entry(tokens_of(shape).into_iter().map(|(_, token)| token).collect()).or_default().push(index);
+    }
+    let mut groups: Vec<(Tokens<'_>, Vec<usize>)> = by_tokens.into_iter().collect();
+    groups.sort_unstable();
+    let mut joined = Vec::new();
+    for (place, members) in variants(&groups) {
+        let free: Vec<usize> = members.into_iter().filter(|member| !groups[*member].1.is_empty()).collect();
+        let has_value = free.iter().any(|member| groups[*member].0[place].is_none());
+        if free.len() >= if has_value { 2 } else { VARIANTS_MIN } {
+            let indexes = free.into_iter().flat_map(|member| std::mem::take(&mut groups[member].1));
+            joined.push(pattern_of(shapes, indexes.collect(), Some(place)));
+        }
+    }
+    let rest = groups.into_iter().filter(|(_, indexes)| !indexes.is_empty());
+    joined.extend(rest.map(|(_, indexes)| pattern_of(shapes, indexes, None)));
+    joined.sort_unstable_by_key(|one| one.shapes[0]);
+    joined
+}
+
+/// The sets of groups that differ only in one place, each with that place. The largest comes first.
+fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
+    let hash_of = |token: (usize, &Option<&str>)| {
+        let mut hasher = DefaultHasher::new();
+        token.hash(&mut hasher);
+        hasher.finish()
+    };
+    // The hash of all tokens but one, the place of that one, and the group.
+    let mut keys: Vec<(u64, usize, usize)> = Vec::new();
+    for (member, (tokens, _)) in groups.iter().enumerate().filter(|(_, (tokens, _))| tokens.len() <= TOKENS_MAX) {
+        let hashes: Vec<u64> = tokens.iter().enumerate().map(hash_of).collect();
+        let (all, words) = (hashes.iter().fold(0, |all, hash| all ^ hash), tokens.iter().flatten().count());
+        let places = (1..tokens.len()).filter(|place| words - usize::from(tokens[*place].is_some()) >= WORDS_MIN);
+        keys.extend(places.map(|place| (all ^ hashes[place], place, member)));
+    }
+    keys.sort_unstable();
+    let runs = keys.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1)).filter(|run| run.len() > 1);
+    let mut sets: Vec<(usize, Vec<usize>)> =
+        runs.map(|run| (run[0].1, run.iter().map(|key| key.2).collect())).collect();
+    for (place, members) in &mut sets {
+        // The hash is not keyed, so a sender could make it collide.
+        let first = &groups[members[0]].0;
+        let is_alike =
+            |tokens: &Tokens<'_>| tokens[..*place] == first[..*place] && tokens[*place + 1..] == first[*place + 1..];
+        members.retain(|member| is_alike(&groups[*member].0));
+    }
+    sets.sort_unstable_by_key(|(place, members)| (std::cmp::Reverse(members.len()), members[0], *place));
+    sets
+}
+
+fn is_separator(character: char) -> bool {
+    character.is_whitespace() || "=,;()[]{}\"'".contains(character)
+}
+
+fn is_value(token: &str) -> bool {
+    let is_name = |part: &str| !part.is_empty() && part.chars().all(|one| one.is_alphanumeric() || "_-".contains(one));
+    let parts: Vec<&str> = if token.contains('.') { token.split('.').collect() } else { Vec::new() };
+    token.contains(PLACEHOLDER)
+        || token.matches('/').count() >= 2
+        || parts.windows(3).any(|three| !three[0].is_empty() && is_name(three[1]) && !three[2].is_empty())
+        || VALUE_WORDS.contains(&token)
+}
+
+/// The tokens of a shape, each with its place in the text.
+fn tokens_of(shape: &str) -> Vec<(Range<usize>, Option<&str>)> {
+    let mut tokens: Vec<(Range<usize>, Option<&str>)> = Vec::new();
+    for token in shape.split(is_separator).filter(|token| !token.is_empty()) {
+        let start = token.as_ptr().addr() - shape.as_ptr().addr();
+        let word = Some(token).filter(|token| !is_value(token));
+        match tokens.last_mut() {
+            Some((values, None)) if word.is_none() => values.end = start + token.len(),
+            _ => tokens.push((start..start + token.len(), word)),
+        }
+    }
+    tokens
+}
+
+/// `varying` is the place of the token in which the shapes differ beyond their values.
+fn pattern_of(shapes: &[&str], mut indexes: Vec<usize>, varying: Option<usize>) -> JoinedShapes {
+    indexes.sort_unstable();
+    if let [only] = indexes[..] {
+        return JoinedShapes { pattern: shapes[only].to_owned(), shapes: indexes };
+    }
+    // The words that all have, and the texts between them, in turns.
+    let pieces_of = |index: &usize| {
+        let (shape, mut pieces, mut from) = (shapes[*index], Vec::new(), 0);
+        for (place, (range, word)) in tokens_of(shape).into_iter().enumerate() {
+            if let Some(word) = word.filter(|_| Some(place) != varying) {
+                pieces.extend([&shape[from..range.start], word]);
+                from = range.end;
+            }
+        }
+        pieces.push(&shape[from..]);
+        pieces
+    };
+    let all: Vec<Vec<&str>> = indexes.iter().map(pieces_of).collect();
+    let pattern = (0..all[0].len()).map(|place| common(&all.iter().map(|pieces| pieces[place]).collect::<Vec<_>>()));
+    JoinedShapes { pattern: pattern.collect(), shapes: indexes }
+}
+
+/// What texts have in common: all of it, or else a placeholder between the separators with which they all begin and end.
+fn common(texts: &[&str]) -> String {
+    let first = texts[0];
+    if texts.iter().all(|text| *text == first) {
+        return first.to_owned();
+    }
+    let ends = first.char_indices().take_while(|(_, one)| is_separator(*one)).map(|(at, one)| at + one.len_utf8());
+    let before =
+        ends.map(|end| &first[..end]).take_while(|start| texts.iter().all(|text| text.starts_with(start))).last();
+    let before = before.unwrap_or("");
+    let starts = first[before.len()..].char_indices().rev().take_while(|(_, one)| is_separator(*one));
+    let endings = starts.map(|(at, _)| &first[before.len() + at..]);
+    let after = endings.take_while(|end| texts.iter().all(|text| text[before.len()..].ends_with(end))).last();
+    format!("{before}{PLACEHOLDER}{}", after.unwrap_or(""))
+}
+
+#[cfg(test)]
+mod tests;

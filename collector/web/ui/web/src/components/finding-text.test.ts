@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { summariseIncident, whatOf } from './finding-text';
+import type { Fault, Findings } from './findings';
+
+const figures = { spans: 200, affected: 50, errors: 90, slow: 0, p50_nano: 1e7, p95_nano: 1e8 };
+const counted = { start: '2026-01-01T00:10:00.000000500Z', end: '2026-01-01T00:19:59.999000001Z' };
+const fault = (more: object) =>
+  ({
+    id: 'failure:shop',
+    incident: 'one',
+    kind: 'failure',
+    service: 'shop',
+    operations: ['GET /a', 'GET /b'],
+    since: counted.start,
+    until: null,
+    during: figures,
+    before: figures,
+    counted,
+    baseline: counted,
+    passed_on_by: [],
+    shared: [],
+    ...more,
+  }) as unknown as Fault;
+const detail = (kind: string, name: string, value = 0) => ({ detail: { kind, names: [name], value } });
+
+test.each([
+  [{}, '25% errors in GET /a, GET /b'],
+  [{ operations: ['a', 'b', 'c', 'd', 'e'] }, '25% errors in a, b, c and 2 more'],
+  [{ is_sampled_unevenly: true }, '50 errors in GET /a, GET /b'],
+  [detail('exception', 'KeyError'), '25% errors in GET /a, GET /b (KeyError)'],
+  [{ kind: 'delay', during: { ...figures, p50_nano: 9e7 } }, 'GET /a, GET /b slow (p50 90 ms, was 10 ms)'],
+  [
+    { kind: 'delay', during: { ...figures, p95_nano: 9e8 }, ...detail('callees', 'db') },
+    'calls to db slow (p95 900 ms, was 100 ms)',
+  ],
+  [{ kind: 'delay', slow_from_nano: 5e8 }, 'GET /a, GET /b slow (50 of 200 took 500 ms or more)'],
+  [{ kind: 'refusals', ...detail('status', '429') }, '25% refused in GET /a, GET /b (status 429)'],
+  [{ kind: 'wait', calls: { name: 'mails' } }, 'messages in mails wait long to be processed'],
+  [{ kind: 'missing', ...detail('missing_lines', 'paid\nin full') }, 'GET /a, GET /b stopped logging “paid”'],
+  [{ kind: 'silence', ...detail('sent', 'gateway', 124) }, 'no requests handled (124 sent to it)'],
+  [{ kind: 'traffic', before: { ...figures, affected: 600 } }, 'traffic down to 5 req/min (was 60)'],
+  [{ kind: 'backlog', ...detail('metric', 'mails', 4990) }, '4,990 messages waiting in mails'],
+  [{ kind: 'down', ...detail('metric', 'db:9100') }, 'db:9100 cannot be scraped'],
+  [{ kind: 'cpu', ...detail('metric', 'shop-0', 0.97) }, 'CPU at 97% of its limit in shop-0'],
+])('a fault is put into words: %#', (more, words) => expect(whatOf(fault(more))).toBe(words));
+
+test('an incident shows its cause first, and only its own findings, whose links cover the counted time', () => {
+  const pattern = {
+    service: 'shop',
+    message: 'no disk',
+    since: counted.start,
+    until: null,
+    counted,
+    records: 3,
+    q: 'disk',
+  };
+  const found = {
+    incidents: [{ id: 'one', finding: 'message', severity: 'info', affects: [], until: null }],
+    faults: [fault({}), fault({ id: 'other', incident: 'two' })],
+    patterns: [{ ...pattern, id: 'message', incident: 'one' }],
+  } as unknown as Findings;
+  const summaryOf = (all: Findings) => summariseIncident(all, all.incidents[0]!, { start: 0, end: Date.now() });
+  expect(summaryOf(found)).toMatchObject({
+    what: 'new error “no disk”',
+    isMinor: true,
+    href: expect.stringContaining('/ui/incident/shop?id=failure%3Ashop'),
+    related: [{ what: '25% errors in GET /a, GET /b' }],
+  });
+  expect(decodeURIComponent(summaryOf({ ...found, faults: [] })?.href ?? '')).toBe(
+    '/ui/logs?start=2026-01-01T00:10:00.000Z&end=2026-01-01T00:20:00.000Z&q=disk',
+  );
+});

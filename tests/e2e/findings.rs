@@ -1,0 +1,47 @@
+//! Findings on applications and faults that others made (tests/real-input/incidents).
+
+use std::process::Command;
+use tests::environment::repository;
+
+/// Runs a script, and returns what it has printed.
+fn run(script: &str, prepare: impl FnOnce(&mut Command) -> &mut Command) -> String {
+    let mut command = Command::new("python3");
+    let output = prepare(command.arg(repository().join("tests/real-input/incidents").join(script))).output().unwrap();
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    println!("{printed}");
+    assert!(output.status.success(), "{script} has failed");
+    printed
+}
+
+mod suite_incidents {
+    use super::run;
+    use crate::endings::start_ready;
+    use crate::tokens::{new_token, write_tokens};
+    use testkit::outrigger_process::ProcessPlan;
+
+    #[test]
+    fn the_injected_service_is_named_and_healthy_time_is_calm() {
+        let dir = tempfile::tempdir().unwrap();
+        let (token, token_file) =
+            (new_token("replay", "ingest,query", &["default", "*"]), dir.path().join("tokens.yaml"));
+        write_tokens(&token_file, &[&token]);
+        let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", token_file.display());
+        let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
+        let data = std::env::var("OUTRIGGER_LABELLED_INCIDENTS").expect("`cargo xtask test incidents` names the data");
+        let args = [data, format!("http://{}", process.otlp_http), format!("http://{}", process.web)];
+        let printed = run("replay.py", |command| command.args(args).env("OUTRIGGER_TOKEN", &token.secret));
+        let totals: serde_json::Value = serde_json::from_str(printed.lines().last().unwrap()).unwrap();
+        let percent = |part: &str, all: &str| 100.0 * totals[part].as_f64().unwrap() / totals[all].as_f64().unwrap();
+        assert!(percent("first", "cases") >= 85.0 && percent("among_three", "cases") >= 90.0, "{totals}");
+        assert!(percent("noisy", "windows") <= 5.0, "{totals}");
+    }
+}
+
+mod suite_outages {
+    use testkit::outrigger_process::binary_path;
+
+    #[test]
+    fn overlapping_faults_of_a_real_application_are_named_and_notified() {
+        super::run("outages.py", |command| command.arg(binary_path()).arg(testkit::real_input_dir().join("incidents")));
+    }
+}

@@ -1,0 +1,68 @@
+//! Incidents reach a receiver without any rule.
+
+use super::silences::{command, read};
+use super::*;
+
+/// Sends a request a second of each service for the last ten minutes. Those of the last two fail.
+fn send_failures(process: &OutriggerProcess, services: &[&str]) {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+    let export = |(number, service): (u64, &&str)| {
+        let span = |ago: u64| {
+            let start = (now - Duration::from_secs(ago)).as_nanos();
+            json!({ "traceId": format!("{:032x}", number * 1_000 + ago), "spanId": format!("{ago:016x}"), "name": "POST /", "kind": 2,
+                    "startTimeUnixNano": start.to_string(), "endTimeUnixNano": (start + 5_000_000).to_string(),
+                    "status": { "code": if ago <= 120 { 2 } else { 0 } } })
+        };
+        let attributes = json!([{ "key": "service.name", "value": { "stringValue": service } }]);
+        json!({ "resource": { "attributes": attributes }, "scopeSpans": [{ "spans": (1..=600).map(span).collect::<Value>() }] })
+    };
+    let body = json!({ "resourceSpans": (0..).zip(services).map(export).collect::<Value>() }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+    let response = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes());
+    assert_eq!(response.unwrap().status, 200);
+}
+
+fn open_incidents(process: &OutriggerProcess) -> Vec<Value> {
+    let found = read(process.web, "/api/v1/findings");
+    found["incidents"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|one| one["is_open"] == true)
+        .map(|one| one["id"].clone())
+        .collect()
+}
+
+#[test]
+fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolved() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let collector_yaml = format!("  rules: {}\n", json!({ "webhooks": [format!("http://{hook}")] }));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    command(
+        &process,
+        &["silence", "add", "Incident", "service=mail", "--for", "1h", "--reason", "known", "--by", "mina"],
+    );
+    send_failures(&process, &["mail", "pay"]);
+
+    let message = received.recv_timeout(DEADLINE).unwrap();
+    let [alert] = &message["alerts"].as_array().unwrap()[..] else { panic!("{message:#}") };
+    let (labels, link) = (&alert["labels"], alert["generatorURL"].as_str().unwrap());
+    assert_eq!(json!([alert["status"], labels["service"], labels["severity"]]), json!(["firing", "pay", "critical"]));
+    assert_eq!(alert["annotations"]["summary"], "pay: 100% errors in POST /");
+    assert!(link.starts_with(&format!("http://{}/ui/incident/pay?", process.web)), "{link}");
+    let open = open_incidents(&process);
+    assert!(open.len() == 2 && open.contains(&labels["incident"]), "{open:?}");
+
+    process.kill().unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    eventually("the incidents are still open", || (open_incidents(&process) == open).then_some(()));
+    command(&process, &["findings", "--close", labels["incident"].as_str().unwrap()]);
+    // The kill may have come before the first message was noted as sent.
+    let resolved = std::iter::repeat_with(|| received.recv_timeout(DEADLINE).unwrap())
+        .take(2)
+        .find(|one| one["status"] == "resolved");
+    assert_eq!(resolved.unwrap()["alerts"][0]["labels"], *labels);
+    assert_eq!(open_incidents(&process).len(), 1);
+}
