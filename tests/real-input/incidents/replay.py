@@ -159,10 +159,12 @@ def send_day(folder, args, start):
         case, traces = read(path)
         tenant = f"{folder.name}-{path.name[:4]}"
         own = [(start + trace[0], prepared(case["names"], trace)) for trace in traces]
-        samples = usual + [(start + at, pod, cores, share) for at, pod, cores, share, _ in case["metrics"] if 0 <= at <= case["length"]]
+        samples = usual + [(start + at, pod, cores, share) for at, pod, cores, share, _ in case["metrics"] if at >= 0]
+        # The last sample of a case may be a few seconds younger than its last trace.
+        end = max(start + case["length"], *(sample[0] for sample in samples))
         for signal, body in [*healthy, *requests(own, chance), metrics(samples)]:
             call(f"{args.otlp}/v1/{signal}", tenant, body)
-        cases.append({"tenant": tenant, "service": case["service"], "fault": case["fault"], "start": start, "end": start + case["length"]})
+        cases.append({"tenant": tenant, "service": case["service"], "fault": case["fault"], "start": start, "end": end})
     return cases
 
 

@@ -3,7 +3,7 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use super::bursts::{Bursts, with_recurrences};
-use super::episodes::{BAD_MIN, CELLS, Cell, Episode, episodes};
+use super::episodes::{BAD_MIN, CELLS, Cell, Episode, episodes, likelier, sum};
 use super::incidents::Found;
 use super::measured::count_matches;
 use super::query_text::{of_service, of_texts, texts_of};
@@ -118,7 +118,9 @@ pub(super) fn new_patterns(
         pattern.all.cells.iter().for_each(|times| cells[times.cell].bad += times.count);
         let mut joined_until = 0;
         for episode in episodes(&cells, inquiry.range_from(), LIKELIER_NEW) {
-            let is_new = within(pattern, 0..episode.from).next().is_none();
+            // A rare message may be absent from a short time by chance.
+            let before = sum(&cells[..episode.from]);
+            let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
             if episode.from < joined_until || (!is_new && episode.likelier < inquiry.likelier_min) {
                 continue;
             }

@@ -28,6 +28,9 @@ const FAILED_BEFORE_MIN: f64 = 0.01;
 /// An exception, by its index in the sample, or else any client error.
 type Outcome = Option<u16>;
 
+/// Operations, each with how many of its requests have an outcome.
+type Series<'a> = Vec<(&'a Operation, Vec<Cell>)>;
+
 /// The requests of a service that have an outcome.
 struct Candidate<'a> {
     outcome: Outcome,
@@ -95,7 +98,7 @@ fn outcome_of(sample: &Sample, at: usize) -> Option<Outcome> {
 }
 
 fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a>> {
-    let mut by_outcome: BTreeMap<(&str, Outcome), Vec<(&Operation, Vec<Cell>)>> = BTreeMap::new();
+    let mut by_outcome: BTreeMap<(&str, Outcome), Series<'_>> = BTreeMap::new();
     for operation in sample.operations.iter().filter(|operation| operation.is_request()) {
         let spans = sample.spans_of(operation, inquiry.window()).iter().filter(|at| sample.spans[**at].is_in_slice);
         let (mut all, mut bad) = (vec![Cell::default(); CELLS], BTreeMap::<Outcome, BTreeSet<(usize, u64)>>::new());
@@ -112,7 +115,7 @@ fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a
             by_outcome.entry((&operation.service, outcome)).or_default().push((operation, cells));
         }
     }
-    let candidate = |((_, outcome), mut series): ((&str, Outcome), Vec<(&'a Operation, Vec<Cell>)>)| {
+    let candidate = |((_, outcome), mut series): ((&str, Outcome), Series<'a>)| {
         let proxy = series.iter().map(|(operation, _)| operation.proxy).min()?;
         // Unknown paths are always refused, so more of them are only more traffic.
         series

@@ -10,6 +10,7 @@ use model::{Filter, Level, Severity, TimeRange, Value};
 use record_store::traffic::key_of;
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use text_index::Splitter;
 
@@ -97,9 +98,9 @@ impl Accumulator for Reader {
             let message = columns.message(row);
             let beginning = &message[..message.floor_char_boundary(BEGINNING_BYTES)];
             let statement = statement_of(beginning, source_lines.values(row).next().map(|(_, line)| line));
-            if !self.statements.contains_key(&statement) {
+            if let Entry::Vacant(unknown) = self.statements.entry(statement) {
                 held.take(2 * ENTRY_BYTES + BEGINNING_BYTES as u64)?;
-                self.statements.insert(statement, beginning.into());
+                unknown.insert(beginning.into());
             }
             let is_trouble = Severity(severities[row]).level() >= Some(Level::Warn);
             let trouble =
