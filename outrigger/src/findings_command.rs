@@ -82,8 +82,12 @@ fn shown(response: &Findings, options: &str) -> String {
                     "  open until it recovers; to close it now: outrigger findings --close {}{options}",
                     quoted(&escaped(id))
                 );
+                let dismissed = incident.is_dismissed.then(|| "  closed without a recovery".to_owned());
                 let related = format!("  part of the incident at {}", escaped(&incident.service));
-                lines.splice(1..1, if place > 0 { Some(related) } else { incident.is_open.then_some(open) });
+                lines.splice(
+                    1..1,
+                    if place > 0 { Some(related) } else { incident.is_open.then_some(open).or(dismissed) },
+                );
             }
             paragraph(lines);
         }

@@ -63,6 +63,8 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     let resolved = std::iter::repeat_with(|| received.recv_timeout(DEADLINE).unwrap())
         .take(2)
         .find(|one| one["status"] == "resolved");
-    assert_eq!(resolved.unwrap()["alerts"][0]["labels"], *labels);
+    let resolved = &resolved.unwrap()["alerts"][0];
+    assert_eq!(resolved["labels"], *labels);
+    assert_eq!(resolved["annotations"]["summary"], "pay: 100% errors in POST / (closed without a recovery)");
     assert_eq!(open_incidents(&process).len(), 1);
 }

@@ -107,8 +107,9 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
             (!fault.passed_on_by.is_empty()).then(|| format!("also affects {}", fault.passed_on_by.join(", "))),
         );
     }
+    let remark = if incident.is_dismissed { " (closed without a recovery)" } else { "" };
     alert.annotations.push(("description".to_owned(), lines.join("\n")));
-    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), first.headline())));
+    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), first.headline() + remark)));
     // The page of failures or delays has the impact and the traces, and lists the cause.
     let has_traces = |one: &&Finding| {
         one.fault()

@@ -49,6 +49,9 @@ pub struct Incident {
     pub affects: Vec<Box<str>>,
     /// It is tracked, and stays open until its recovery is seen or it is closed.
     pub is_open: bool,
+    /// It was closed without a recovery, so its end is the time of that.
+    #[serde(default)]
+    pub is_dismissed: bool,
 }
 
 /// Names an incident.

@@ -155,6 +155,7 @@ fn incident(incident: &insights::Incident, tracked: &[TrackedIncident]) -> Incid
         until: incident.until.map(Time::of),
         affects: incident.affects.clone(),
         is_open: tracked.iter().any(|known| known.id == incident.id && known.closed.is_none()),
+        is_dismissed: tracked.iter().any(|one| one.id == incident.id && one.is_dismissed) && incident.until.is_some(),
     }
 }
 

@@ -48,6 +48,7 @@ pub(crate) fn upgraded(mut found: Findings) -> Findings {
             until,
             affects,
             is_open: false,
+            is_dismissed: false,
         }
     };
     for fault in found.faults.iter_mut().filter(|fault| fault.incident.is_empty()) {

@@ -70,7 +70,7 @@ pub(super) const FULL_SHARE: f64 = 0.9;
 const FULL_TIMES_MORE: f64 = 1.25;
 /// A backlog has at least this many messages more than usual, and lasts this long.
 const BACKLOG_MIN: f64 = 10.0;
-const BACKLOG_LASTS: Duration = Duration::from_secs(60);
+const BACKLOG_LASTS: Duration = Duration::from_secs(45);
 /// A target is down for this long: one failed scrape is none.
 const DOWN_LASTS: Duration = Duration::from_secs(30);
 /// Values from which the usual one is taken, at least.

@@ -30,6 +30,8 @@ const CALM: [Duration; 3] = [Duration::from_secs(2 * 60), Duration::from_secs(10
 const CALM_TIMES: [u32; 4] = [1, 3, 10, 30];
 /// The slow spans of the last seconds have not ended yet.
 const SETTLE: Duration = Duration::from_secs(15);
+/// The minutes in which a pause of a dismissed finding is looked for.
+const PAUSE_MINUTES: u32 = 10;
 /// Traffic and steps are back at this part of what they were.
 const BACK_PART: f64 = 0.6;
 
@@ -93,7 +95,7 @@ pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
         let until = match tracked.until() {
             Some(until) if until >= range.end => None,
             // It is back only if it is clearly bad again.
-            Some(until) if goes_on && !incident.is_dismissed => {
+            Some(until) if goes_on && (!incident.is_dismissed || has_paused(inquiry, checks, tracked, until)?) => {
                 Some(until).filter(|_| !matches!(health(inquiry, checks, tracked, CALM[0]), Ok(Health::Bad)))
             }
             Some(until) => Some(until),
@@ -201,15 +203,42 @@ fn health(
         if recent.start < finding.since() && finding.fault().is_none_or(|fault| fault.kind != FaultKind::Silence) {
             break;
         }
-        let health = match finding {
-            Finding::Fault(fault) => health_of_fault(inquiry, checks, fault, recent)?,
-            Finding::Pattern(pattern) => health_of_pattern(inquiry, checks, pattern, recent)?,
-        };
+        let health = health_in(inquiry, checks, finding, recent)?;
         if health != Health::Unknown {
             return Ok(health);
         }
     }
     Ok(Health::Unknown)
+}
+
+/// Whether a finding has gone well for one of the last minutes, after a person closed it.
+fn has_paused(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    finding: &Finding,
+    closed: Timestamp,
+) -> Result<bool, QueryError> {
+    let (range, minute) = (inquiry.request.range, Duration::from_secs(60));
+    let ends = (0..PAUSE_MINUTES).map(|number| range.end.saturating_sub(SETTLE + minute * number));
+    for time in ends.map(|end| TimeRange { start: end.saturating_sub(minute), end }).filter(|time| time.start >= closed)
+    {
+        if let Health::Good(_) = health_in(inquiry, checks, finding, time)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn health_in(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    finding: &Finding,
+    time: TimeRange,
+) -> Result<Health, QueryError> {
+    match finding {
+        Finding::Fault(fault) => health_of_fault(inquiry, checks, fault, time),
+        Finding::Pattern(pattern) => health_of_pattern(inquiry, checks, pattern, time),
+    }
 }
 
 fn health_of_fault(

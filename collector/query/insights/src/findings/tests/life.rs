@@ -135,6 +135,16 @@ fn trouble_that_comes_back_while_its_end_is_still_in_the_range_is_open_again() {
 }
 
 #[test]
+fn an_incident_that_a_person_has_closed_opens_again_after_a_pause() {
+    let scene = api(45, |second| Some(second >= BEGINS && !(36 * 60..36 * 60 + 145).contains(&second)));
+    let mut tracked = Vec::new();
+    watch(&scene, (30 * 60..33 * 60).step_by(30), &mut tracked);
+    tracked[0].dismiss(scene.time(33 * 60));
+    let events = watch(&scene, (34 * 60..45 * 60).step_by(30), &mut tracked);
+    assert!(matches!(events[..], [(39..=40, "opens")]), "{events:?}");
+}
+
+#[test]
 fn a_warning_becomes_critical_when_its_service_fails() {
     let scene =
         api(45, |second| Some(second >= 42 * 60))

@@ -71,7 +71,7 @@ fn a_batch_that_is_being_worked_off_is_no_backlog() {
 }
 
 #[test]
-fn one_waiting_message_does_not_count_towards_the_minute_of_a_backlog() {
+fn one_waiting_message_does_not_count_towards_the_length_of_a_backlog() {
     let depth = |second: i64| f64::from(second >= BEGINS) + 10.0 * f64::from(second >= ENDS - 30);
     Scene::of(ENDS, |_| Vec::new())
         .with_series("rabbitmq_queue_messages_ready", &[("queue", "orders")], depth)

@@ -3681,6 +3681,11 @@ export interface components {
             finding: string;
             /** @description The `incident` of its findings, and the label `incident` of its alert. */
             id: string;
+            /**
+             * @description It was closed without a recovery, so its end is the time of that.
+             * @default false
+             */
+            is_dismissed: boolean;
             /** @description It is tracked, and stays open until its recovery is seen or it is closed. */
             is_open: boolean;
             /** @description The suspect. */

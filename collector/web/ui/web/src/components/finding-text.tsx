@@ -57,6 +57,7 @@ const text = texts({
     pass: (names: string) => `also affects ${names}`,
     all: (field: string, value: string) => `all with ${field}=${value}`,
     goesOn: (time: string) => `incident ongoing since ${time}`,
+    dismissed: 'closed without a recovery',
     open: 'View incident',
     times: (count: string) => plural(count, 'occurrence'),
     records: 'View logs',
@@ -94,6 +95,7 @@ const text = texts({
     pass: (names: string) => `${names}에도 영향`,
     all: (field: string, value: string) => `모두 ${field}=${value}`,
     goesOn: (time: string) => `인시던트는 ${time}부터 진행 중`,
+    dismissed: '복구 확인 없이 종료됨',
     open: '인시던트 보기',
     times: (count: string) => `${count}회`,
     records: '로그 보기',
@@ -283,7 +285,11 @@ export function summariseIncident(found: Findings, incident: Incident, within: R
     ...summary,
     ...lookOf(incident),
     ...(fault && { href: toFault(fault, within), onward: text().open }),
-    facts: [...(outlasts ? [text().goesOn(dateTime(Date.parse(incident.since)))] : []), ...summary.facts],
+    facts: [
+      ...(incident.is_dismissed ? [text().dismissed] : []),
+      ...(outlasts ? [text().goesOn(dateTime(Date.parse(incident.since)))] : []),
+      ...summary.facts,
+    ],
     related: others.map((finding) => summarise(finding, within, [])),
   };
 }
