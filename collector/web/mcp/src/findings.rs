@@ -99,7 +99,7 @@ fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
 
 fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
     let range = time_of(call, fault.since, fault.until);
-    if let Some(metric) = fault.detail.as_ref().filter(|detail| detail.kind == "metric") {
+    if let Some(metric) = fault.detail.as_ref().filter(|detail| detail.kind == "metric" && fault.kind != "memory") {
         let before = TimeRange { start: range.start.saturating_sub(LEAD), ..range };
         return report.suggest(
             format!("faults[{index}]: its metric"),
@@ -108,13 +108,13 @@ fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
         );
     }
     // Calls without a server span mean that the service was down; its traces cannot say why.
-    if (fault.caller.is_some() && fault.kind == "failure") || fault.kind == "silence" {
+    if (fault.caller.is_some() && fault.kind == "failure") || ["silence", "memory"].contains(&fault.kind.as_str()) {
         let job = Value::from(format!("(.+/)?{}", regex::escape(&fault.service)));
         let query = format!(
             "{{__name__=~\".*(restarts|memory_(usage|limit|working_set|used)|resident_memory).*\", job=~{job}}}"
         );
         let before = TimeRange { start: range.start.saturating_sub(LEAD), ..range };
-        let why = format!("faults[{index}]: the service did not respond; check its restarts and memory");
+        let why = format!("faults[{index}]: check the restarts and the memory of the service");
         report.suggest(why, "metrics", within(before, json!({ "query": query })));
     }
     let order = if fault.kind == "delay" { "slowest" } else { "newest" };

@@ -76,8 +76,10 @@ pub(super) struct Checks<'a> {
 /// Adds the tracked findings of the range to those that were detected. One that is both keeps its tracked state.
 pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
     let range = inquiry.request.range;
+    // What an open incident has already must not reopen a closed one.
+    let (open, closed): (Vec<_>, Vec<_>) = checks.sources.tracked.iter().partition(|one| one.closed.is_none());
     for (incident, tracked) in
-        checks.sources.tracked.iter().flat_map(|one| one.findings.iter().map(move |finding| (one, finding)))
+        open.into_iter().chain(closed).flat_map(|one| one.findings.iter().map(move |finding| (one, finding)))
     {
         let overlaps = |other: &Finding| !other.times().intersect(tracked.times()).is_empty();
         let is_new = |one: &Found| one.finding.incident().is_empty() && overlaps(&one.finding);
