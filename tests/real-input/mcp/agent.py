@@ -167,6 +167,8 @@ async def odd_data_gives_true_answers():
     body = {"kvlistValue": {"values": [{"key": "said\U000e0041", "value": {"stringValue": "refused"}}]}}
     logs = [{"timeUnixNano": str(now + n * 10**6), "traceId": trace, "severityText": "ERROR", "body": body} for n in range(200)]
     before = [{"timeUnixNano": str(now - n * 10**10), "body": {"stringValue": "up"}} for n in range(700)]
+    # One trace alone is no finding.
+    before += [{"timeUnixNano": str(now - n * 10**9), "severityText": "ERROR", "body": body} for n in range(1, 60)]
     send("logs", "resourceLogs", "scopeLogs", "logRecords", before + logs, "a\u200bb")
     async with over_http("bank") as client:
         while (await ask(client, "search", q=f"trace_id={trace} | stats count()"))["data"]["rows"] != [[200]]:
