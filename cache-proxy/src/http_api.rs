@@ -12,10 +12,10 @@
 pub(crate) mod app;
 mod batch;
 pub(crate) mod batch_writer;
+pub(crate) mod browse;
 mod context;
 mod error;
-mod inspect;
-mod key_description;
+pub(crate) mod inspect;
 mod keys;
 pub(crate) mod stats;
 mod tail;
@@ -74,6 +74,7 @@ fn routes() -> Routes<ApiState> {
     values::add_routes(&mut routes);
     batch::add_routes(&mut routes);
     inspect::add_routes(&mut routes);
+    browse::add_routes(&mut routes);
     for (method, id_suffix) in [(Method::GET, ""), (Method::POST, "_by_post")] {
         stats::add_routes(&mut routes, &method, id_suffix);
         tail::add_routes(&mut routes, &method, id_suffix);

@@ -187,3 +187,14 @@ pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Defragmentation pauses this long after a step while clients wait for the engine.
 pub(crate) const DEFRAGMENT_PAUSE: Duration = Duration::from_millis(1);
+
+/// Elements of a collection that `/v1/key` shows, and the bytes of each. The rest is left out.
+pub(crate) const SHOWN_ELEMENTS_MAX: usize = 50;
+pub(crate) const SHOWN_ELEMENT_BYTES_MAX: usize = 1_024;
+/// One request to `/v1/keys` calls `SCAN` at most this often, with this `COUNT`, and stops once it has listed this many keys and
+/// prefixes. The caller continues with a cursor.
+pub(crate) const SCAN_CALLS_MAX: usize = 20;
+pub(crate) const SCAN_COUNT: usize = 250;
+pub(crate) const LISTED_KEYS_ENOUGH: usize = 200;
+/// Slow commands that are listed: the newest.
+pub(crate) const SLOW_COMMANDS_LISTED_MAX: usize = 50;

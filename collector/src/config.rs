@@ -175,7 +175,8 @@ pub struct MetricsConfig {
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
     /// Resource attributes to add as labels to every OTLP series, such as `service.name`, which OpenTelemetry
-    /// dashboards filter by. Other attributes appear only in `target_info`.
+    /// dashboards filter by. Other attributes appear only in `target_info`. Keep the environment in the list, so that
+    /// the series of staging and production stay apart.
     #[schemars(length(max = 64))]
     pub resource_labels: Vec<String>,
     /// How long to keep samples. Older samples are rejected on arrival.
@@ -254,7 +255,7 @@ impl Default for MetricsConfig {
     fn default() -> Self {
         MetricsConfig {
             series: LiveSeriesSettings::default().series_max,
-            resource_labels: Vec::new(),
+            resource_labels: model::ENVIRONMENT_KEYS.map(String::from).into(),
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_rules: Vec::new(),
             retention_bytes: None,

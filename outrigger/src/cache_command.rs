@@ -1,5 +1,6 @@
 //! `outrigger cache`: shows what a cache-proxy holds and how well it works. An ordinary client of its HTTP API.
 
+mod browse;
 mod client;
 
 use crate::connection::ConnectionArgs;
@@ -26,11 +27,19 @@ pub(crate) enum CacheCommand {
     Hot(HotArgs),
     /// Print the string value of a key
     Get(GetArgs),
+    /// List keys by prefix, like folders
+    Keys(browse::KeysArgs),
+    /// Show a key of any type, with its time to live and its first elements
+    Show(browse::KeyArgs),
+    /// Delete a key of any type
+    Delete(browse::DeleteArgs),
+    /// List the latest slow commands
+    Slow(StatsArgs),
     /// Stream commands as they complete, with their service, outcome and duration
     Tail(TailArgs),
 }
 
-/// The options of `outrigger cache stats`.
+/// The options of `outrigger cache stats` and `outrigger cache slow`.
 #[derive(Debug, Args)]
 #[command(mut_args(describe_for_cache))]
 pub(crate) struct StatsArgs {
@@ -99,6 +108,10 @@ pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
                 Some(bytes) => crate::print(&format!("{bytes}\n")),
             }
         }
+        CacheCommand::Keys(args) => browse::keys(args).await,
+        CacheCommand::Show(args) => browse::show(args).await,
+        CacheCommand::Delete(args) => browse::delete(args).await,
+        CacheCommand::Slow(args) => browse::slow(&args.connection).await,
         CacheCommand::Tail(args) => tail(&args).await,
     }
 }
@@ -131,6 +144,7 @@ fn describe_for_cache(arg: clap::Arg) -> clap::Arg {
         "token_file" => {
             arg.help("File that contains an access token with the `cache` scope [env: OUTRIGGER_TOKEN_FILE]")
         }
+        "environment" => arg.hide(true),
         _ => arg,
     }
 }

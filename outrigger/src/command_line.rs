@@ -85,6 +85,10 @@ pub(crate) enum Command {
     Trace(TraceArgs),
     /// Show request rate, errors and latency by service
     Services(ServicesArgs),
+    /// List exceptions, grouped by type and by where they were thrown
+    Exceptions(crate::exceptions_command::ExceptionsArgs),
+    /// List database statements by their total time, and mark N+1 queries
+    Statements(crate::statements_command::StatementsArgs),
     /// Chart a PromQL query, or list all metrics
     Metrics(MetricsArgs),
     /// Find services, operations, metrics, topics, fields and values by name

@@ -16,6 +16,7 @@ pub(crate) const URL_DEFAULT: &str = "http://127.0.0.1:7070";
 const URL_VARIABLE: &str = "OUTRIGGER_URL";
 const TOKEN_VARIABLE: &str = "OUTRIGGER_TOKEN_FILE";
 const TENANT_VARIABLE: &str = "OUTRIGGER_TENANT";
+const ENVIRONMENT_VARIABLE: &str = "OUTRIGGER_ENVIRONMENT";
 const CA_VARIABLE: &str = "OUTRIGGER_CA_FILE";
 const CERTIFICATE_VARIABLE: &str = "OUTRIGGER_CERTIFICATE_FILE";
 const KEY_VARIABLE: &str = "OUTRIGGER_KEY_FILE";
@@ -33,6 +34,9 @@ pub(crate) struct ConnectionArgs {
     /// Tenant to use, if you have access to several; `_self` holds Outrigger's own telemetry [env: OUTRIGGER_TENANT]
     #[arg(long, value_name = "NAME")]
     pub(crate) tenant: Option<String>,
+    /// Query only this deployment environment; `none` selects senders without one [env: OUTRIGGER_ENVIRONMENT]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) environment: Option<String>,
     /// PEM file with the CA certificates to trust instead of the system's [env: OUTRIGGER_CA_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
@@ -50,6 +54,7 @@ pub(crate) struct Connection {
     pub(crate) url: String,
     pub(crate) token_file: Option<PathBuf>,
     pub(crate) tenant: Option<String>,
+    pub(crate) environment: Option<String>,
     pub(crate) ca_file: Option<PathBuf>,
     pub(crate) certificate_file: Option<PathBuf>,
     pub(crate) key_file: Option<PathBuf>,
@@ -86,6 +91,7 @@ impl ConnectionArgs {
         Connection {
             url: self.url.clone().or_else(|| text(URL_VARIABLE)).unwrap_or_else(|| URL_DEFAULT.to_owned()),
             tenant: self.tenant.clone().or_else(|| text(TENANT_VARIABLE)),
+            environment: self.environment.clone().or_else(|| text(ENVIRONMENT_VARIABLE)),
             token_file: file(&self.token_file, TOKEN_VARIABLE),
             ca_file: file(&self.ca_file, CA_VARIABLE),
             certificate_file: file(&self.certificate_file, CERTIFICATE_VARIABLE),

@@ -48,6 +48,8 @@ pub(crate) struct Endpoint {
     host: String,
     token: Option<Token>,
     tenant: Option<HeaderValue>,
+    /// Percent-encoded.
+    environment: Option<String>,
 }
 
 struct Token {
@@ -78,7 +80,8 @@ impl Endpoint {
         let tenant = tenant.map_err(|_| {
             Failure::usage("a tenant name must be 1 to 64 characters from a-z, 0-9, _ and -".to_owned())
         })?;
-        Ok(Endpoint { kind, client: HttpClient::new(tls, CONNECT_TIMEOUT), url, host, token, tenant })
+        let environment = connection.environment.as_deref().map(crate::logs_command::client::encoded);
+        Ok(Endpoint { kind, client: HttpClient::new(tls, CONNECT_TIMEOUT), url, host, token, tenant, environment })
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -90,11 +93,14 @@ impl Endpoint {
         &self.host
     }
 
-    /// Starts a request for a path, with the token and the tenant.
+    /// Starts a request for a path, with the token, the tenant and the environment.
     pub(crate) fn request(&self, method: &str, path: &str) -> http::request::Builder {
         let mut request = Request::builder().method(method).uri(format!("{}{path}", self.url));
         if let Some(token) = &self.token {
             request = request.header(header::AUTHORIZATION, format!("Bearer {}", token.text));
+        }
+        if let Some(environment) = &self.environment {
+            request = request.header(api_types::environments::ENVIRONMENT_HEADER, environment);
         }
         match &self.tenant {
             Some(tenant) => request.header("x-scope-orgid", tenant),

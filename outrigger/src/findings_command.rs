@@ -78,6 +78,9 @@ fn shown(response: &Findings, options: &str) -> String {
         all.sort_by_key(|(id, _)| incident.is_some_and(|incident| incident.finding != **id));
         for (place, (_, mut lines)) in all.into_iter().enumerate() {
             if let Some(incident) = incident {
+                if let Some(environment) = &incident.environment {
+                    lines[0].insert_str(0, &format!("[{}] ", escaped(environment)));
+                }
                 let open = format!(
                     "  open until it recovers; to close it now: outrigger findings --close {}{options}",
                     quoted(&escaped(id))

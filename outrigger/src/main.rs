@@ -17,6 +17,7 @@ mod demo_command;
 mod diff_command;
 mod doctor_command;
 mod endpoint;
+mod exceptions_command;
 mod failure;
 mod find_command;
 mod findings_command;
@@ -35,6 +36,7 @@ mod services;
 mod silence_command;
 mod start;
 mod start_text;
+mod statements_command;
 mod table;
 mod token_command;
 mod traces_command;
@@ -84,6 +86,8 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Query(args)) => in_a_runtime(query_command::run(args)),
         Some(Command::Traces(args)) => in_a_runtime(traces_command::traces(args)),
         Some(Command::Trace(args)) => in_a_runtime(traces_command::trace(args)),
+        Some(Command::Exceptions(args)) => in_a_runtime(exceptions_command::run(args)),
+        Some(Command::Statements(args)) => in_a_runtime(statements_command::run(args)),
         Some(Command::Services(args)) => in_a_runtime(traces_command::services(args)),
         Some(Command::Metrics(args)) => in_a_runtime(metrics_command::run(args)),
         Some(Command::Find(args)) => in_a_runtime(find_command::run(args)),

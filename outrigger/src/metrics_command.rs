@@ -2,6 +2,7 @@
 //!
 //! It uses the same API as Grafana. Histograms are drawn by their percentiles, which a second query requests.
 
+mod builder;
 mod chart;
 mod histograms;
 
@@ -22,6 +23,13 @@ use std::io::{self, IsTerminal};
 pub(crate) struct MetricsArgs {
     /// The PromQL query, such as 'sum by (job) (rate(http_requests_total[5m]))'; omit it to list all metrics
     query: Option<String>,
+    /// With the name of a metric in place of a query: keep the series with this label value, as LABEL=VALUE or
+    /// LABEL!=VALUE; can be repeated
+    #[arg(long = "where", value_name = "CONDITION", requires = "query", value_parser = builder::matcher)]
+    matchers: Vec<String>,
+    /// With the name of a metric in place of a query: draw one line for each value of this label; can be repeated
+    #[arg(long, value_name = "LABEL", requires = "query", value_delimiter = ',')]
+    by: Vec<String>,
     #[command(flatten)]
     times: TimesArgs,
     /// Interval between data points, such as 30s [default: automatic]
@@ -45,6 +53,10 @@ const NO_SERIES: &str = "no series matches in this time range; list all metrics 
 pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
     let Some(query) = &args.query else { return names(&connection, args.json).await };
+    let is_built = !args.matchers.is_empty() || !args.by.is_empty();
+    let built = if is_built { Some(builder::query(&connection, query, &args.matchers, &args.by).await?) } else { None };
+    built.iter().for_each(|built| note(&format!("the query is {}", escaped(built))));
+    let query = built.as_ref().unwrap_or(query);
     let mut parameters = vec![("query", query.clone())];
     parameters.extend(args.times.moments());
     parameters.extend(args.step.map(|step| ("step", step)));

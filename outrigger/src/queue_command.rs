@@ -1,4 +1,4 @@
-//! `outrigger queue`: topics, publish, pull, tail, dead, redrive, routes, retake.
+//! `outrigger queue`: topics, publish, pull, tail, peek, consumers, purge, dead, redrive, routes, retake.
 //!
 //! An ordinary client of the queue-bridge's HTTP API. All text from publishers is escaped before it is printed, or
 //! printed as JSON.
@@ -12,7 +12,7 @@ use crate::logs_command::client::{decode, encoded};
 use crate::logs_command::view::escaped;
 use crate::plural::counted;
 use client::{Call, QueueClient};
-use queue_bridge::api_types::{
+use queue_bridge::api_types::{Backlog, ConsumerList, SubscriptionBody, 
     Changed, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Retaken, RouteList, Stored,
     TopicBody, Topics,
 };
@@ -41,6 +41,12 @@ pub(crate) enum QueueCommand {
     Pull(PullArgs),
     /// Print messages as they are published, without consuming them
     Tail(TailArgs),
+    /// Print the oldest unsettled messages of a subscription as JSON lines, without leasing them
+    Peek(PeekArgs),
+    /// List who has pulled from a subscription in the last hour
+    Consumers(SubscriptionArgs),
+    /// Drop all unsettled messages of a subscription
+    Purge(PurgeArgs),
     /// List the dead letters of a subscription
     Dead(DeadArgs),
     /// Return dead letters to their subscription for redelivery
@@ -140,6 +146,38 @@ pub(crate) struct TailArgs {
     connection: QueueConnectionArgs,
 }
 
+/// A subscription at a queue-bridge.
+#[derive(Debug, clap::Args)]
+pub(crate) struct SubscriptionArgs {
+    /// Name of the topic
+    topic: String,
+    /// Name of the subscription
+    #[arg(long, short)]
+    subscription: String,
+    #[command(flatten)]
+    connection: QueueConnectionArgs,
+}
+
+/// `outrigger queue peek`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PeekArgs {
+    /// Maximum number of messages
+    #[arg(short = 'n', long, default_value_t = 10)]
+    limit: u32,
+    #[command(flatten)]
+    of: SubscriptionArgs,
+}
+
+/// `outrigger queue purge`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PurgeArgs {
+    /// Drop the messages; without this, only show how many there are
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    of: SubscriptionArgs,
+}
+
 /// `outrigger queue dead`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeadArgs {
@@ -222,6 +260,9 @@ pub(crate) async fn run(command: QueueCommand) -> Result<(), Failure> {
         QueueCommand::Publish(args) => publish(args).await,
         QueueCommand::Pull(args) => pull(args).await,
         QueueCommand::Tail(args) => tail(args).await,
+        QueueCommand::Peek(args) => peek(args).await,
+        QueueCommand::Consumers(args) => consumers(args).await,
+        QueueCommand::Purge(args) => purge(args).await,
         QueueCommand::Dead(args) => dead(args).await,
         QueueCommand::Redrive(args) => redrive(args).await,
         QueueCommand::Routes(args) => routes(args).await,
@@ -325,6 +366,38 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
             tokio::time::sleep(TAIL_INTERVAL).await;
         }
     }
+}
+
+async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
+    let path = format!("{}/messages?limit={limit}", of_subscription(&of.topic, &of.subscription));
+    let Backlog::<Value> { messages, limitation } = of.connection.client()?.call(Call::get(&path)).await?;
+    print(&view::lines(&messages))?;
+    match limitation {
+        Some(limitation) => eprintln!("outrigger: this backend lists {}", escaped(&limitation)),
+        None if messages.is_empty() => eprintln!("outrigger: no messages are waiting"),
+        None => {}
+    }
+    Ok(())
+}
+
+async fn consumers(of: SubscriptionArgs) -> Result<(), Failure> {
+    let path = format!("{}/consumers", of_subscription(&of.topic, &of.subscription));
+    let ConsumerList { consumers } = of.connection.client()?.call(Call::get(&path)).await?;
+    if consumers.is_empty() {
+        eprintln!("outrigger: no pulls in the last hour; webhooks and native clients of a broker are not listed");
+        return Ok(());
+    }
+    print(&view::consumers(&consumers)).map(drop)
+}
+
+async fn purge(PurgeArgs { yes, of }: PurgeArgs) -> Result<(), Failure> {
+    let (client, path) = (of.connection.client()?, of_subscription(&of.topic, &of.subscription));
+    if !yes {
+        let SubscriptionBody { depth, .. } = client.call(Call::get(&path)).await?;
+        return Err(Failure::usage(format!("this would drop {} for good; add --yes to do it", counted(depth, "message"))));
+    }
+    let Changed { count, .. } = client.call(Call::post(format!("{path}/purge"), &json!({}))).await?;
+    print(&format!("{} dropped\n", counted(count, "message"))).map(drop)
 }
 
 async fn dead(args: DeadArgs) -> Result<(), Failure> {

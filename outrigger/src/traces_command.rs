@@ -303,7 +303,8 @@ fn call_row(edge: GraphEdge<'_>) -> FiguresRow {
 /// The given columns, followed by the columns of figures.
 fn figures_table(names: &[&str], rows: &[FiguresRow]) -> String {
     let cells = |FiguresRow { names, figures, .. }: &FiguresRow| {
-        let counts = [figures.requests.to_string(), format!("{:.2}", figures.rate_per_s), errors(figures)];
+        let rate = figures.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
+        let counts = [figures.requests.to_string(), rate, errors(figures)];
         let percentiles = [figures.p50_nano, figures.p95_nano, figures.p99_nano].map(duration);
         names.iter().cloned().chain(counts).chain(percentiles).collect()
     };

@@ -63,6 +63,7 @@ impl QueueBridge {
             spool: backends.spool.clone(),
             forwarder: for_replicas.is_some().then(|| Arc::new(forwarder())),
             waiters: Arc::new(Waiters::new()),
+            consumers: Arc::default(),
             traces: Arc::new(Traces::new(clock.clone())),
             broker_routes: Arc::new(BrokerRoutes::new(&config.rabbitmq)),
             allows_private_webhooks: config.webhooks.allow_private,

@@ -44,3 +44,9 @@ pub(crate) const FAILING_MESSAGES_MAX: usize = 10_000;
 pub(crate) const FAILOVER_DEADLINE: Duration = Duration::from_secs(12);
 /// Subscriptions of a list whose owners are asked for their counts at once.
 pub(crate) const OWNERS_ASKED_AT_ONCE: usize = 8;
+/// Consumers that are remembered, of all subscriptions. At the limit the half that has been idle longest is forgotten.
+pub(crate) const CONSUMERS_MAX: usize = 10_000;
+/// A consumer is listed for this long after its last pull.
+pub(crate) const CONSUMER_KEPT: Duration = Duration::from_secs(3_600);
+/// A longer `User-Agent` is cut.
+pub(crate) const CONSUMER_TEXT_BYTES_MAX: usize = 120;

@@ -3,6 +3,7 @@
 use crate::api_error::ApiError;
 use crate::body;
 use crate::cloud_events::to_structured;
+use crate::consumers::ConsumerId;
 use crate::limits::{PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
@@ -110,6 +111,9 @@ pub(crate) fn declare(routes: &mut Routes) {
 /// `POST …/pull`.
 async fn pull(State(state): State<ApiState>, target: Target, mut request: Request) -> Result<Response, ApiError> {
     let caller = request.extensions_mut().remove::<Caller>();
+    // The replica that has forwarded a pull says who made it.
+    let consumer = request.extensions_mut().remove::<ConsumerId>();
+    let consumer = consumer.or_else(|| Some(ConsumerId::of(caller.as_ref()?, request.headers())));
     let whole = body::read(request.into_body(), &state.budget).await?;
     let parameters: PullBody = body::json(&whole.bytes)?;
     drop(whole);
@@ -123,8 +127,12 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let wait = Duration::from_millis(parameters.wait_ms).min(WAIT_MAX);
     let (backend, of) = (state.backend.as_ref(), target.subscription());
     backend.subscribe(of).await?;
+    let consumer = consumer.map(|consumer| (of.to_id(), consumer));
+    let note = |delivered| consumer.iter().for_each(|key| state.consumers.note(key, delivered, state.clock.now()));
+    note(0);
     let pull = Pull { backend, of, request, memory: &share.responses, stop: &state.waiters.stop };
     let deliveries = wait_in_a_place(&state, &pull, wait.max(backend.wait_min())).await?;
+    note(deliveries.len());
     let bytes = deliveries.iter().map(|delivery| FIELDS_BYTES + delivery.message.stored_len() as u64).sum();
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);

@@ -15,3 +15,5 @@ pub(crate) use listener::ReplicaListener;
 const TOKEN_HEADER: &str = "outrigger-replica-token";
 /// Carries the tenant of the caller.
 const TENANT_HEADER: &str = "outrigger-replica-tenant";
+/// Says who has made a forwarded request.
+const CONSUMER_HEADER: &str = "outrigger-consumer";

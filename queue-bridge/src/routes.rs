@@ -8,7 +8,8 @@ use crate::api_error::ApiError;
 use crate::limits::WAITING_PULLS_MAX;
 use crate::replicas::{Forwarder, Routed};
 use crate::tenant_shares::TenantShares;
-use crate::{broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
+use crate::consumers::{self, Consumers};
+use crate::{backlog, broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
@@ -53,6 +54,7 @@ pub(crate) struct ApiState {
     /// Calls the other replicas; `None` with the embedded queue.
     pub(crate) forwarder: Option<Arc<Forwarder>>,
     pub(crate) waiters: Arc<Waiters>,
+    pub(crate) consumers: Arc<Consumers>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
     pub(crate) traces: Arc<Traces>,
@@ -151,6 +153,8 @@ fn table() -> Routes {
     subscriptions::declare(&mut routes);
     pull::declare(&mut routes);
     settle::declare(&mut routes);
+    backlog::declare(&mut routes);
+    consumers::declare(&mut routes);
     dead_letters::declare(&mut routes);
     broker_routes::declare(&mut routes);
     routes.add_document("/api/v1/openapi.json", openapi_document);

@@ -167,6 +167,17 @@ impl Backend {
         Ok(all)
     }
 
+    /// The number of primaries.
+    pub(crate) async fn node_count(&self) -> Result<usize, CallError> {
+        Ok(self.known_topology().await?.nodes().len())
+    }
+
+    /// Sends a call to one of the primaries, by its number.
+    pub(crate) async fn call_at(&self, node: usize, mut call: Call) -> Result<Replies, CallError> {
+        let node = self.known_topology().await?.nodes().get(node).cloned();
+        self.call_node(node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?, &mut call).await
+    }
+
     async fn known_topology(&self) -> Result<Arc<Topology>, CallError> {
         let topology = self.wait_for_topology().await;
         match &*topology {

@@ -75,6 +75,11 @@ impl RequestContext {
         Ok(rules.prefix.as_ref().map_or_else(|| key.to_vec(), |prefix| prefix.with(key)))
     }
 
+    /// Refuses a caller that names a database, but whose service may not use `SELECT`.
+    pub(super) fn admit_to_database(&self, database: Option<usize>) -> Result<(), ApiError> {
+        database.map_or(Ok(()), |number| self.admit(Command::Select, number.to_string().as_bytes()).map(drop))
+    }
+
     /// Refuses callers that may not see the names of all keys.
     pub(super) fn admit_to_all_keys(&self) -> Result<(), ApiError> {
         self.admit(Command::Keys, b"*")?;

@@ -8,12 +8,14 @@ mod remote;
 use super::batch_writer::BatchWriter;
 use super::context::RequestContext;
 use super::error::ApiError;
-use super::key_description::KeyDescription;
 use super::usage::{HotKey, Stats};
 use basics::Reservation;
 use bytes::Bytes;
 use embedded::EmbeddedKeys;
+use redis::Value;
 use remote::RemoteKeys;
+use resp::Command;
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
@@ -38,8 +40,17 @@ pub(super) trait Keys: Send + Sync {
     /// Applies the puts, then the deletes, then passes the value of each get to `writer`.
     fn batch(&self, batch: Batch, writer: BatchWriter) -> KeysFuture<'_, BatchWriter>;
 
-    /// Describes a key of any type.
-    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>>;
+    /// Runs commands that only read, and returns one reply for each. Fails if one is refused.
+    fn inspect(&self, inspection: Inspection) -> KeysFuture<'_, Vec<Value>>;
+
+    /// Deletes a key of any type. False if there is none.
+    fn unlink(&self, database: Option<usize>, key: Vec<u8>) -> KeysFuture<'_, bool>;
+
+    /// The default database, and the number of keys in each.
+    fn databases(&self) -> KeysFuture<'_, (usize, BTreeMap<usize, u64>)>;
+
+    /// How many servers share the keys.
+    fn node_count(&self) -> KeysFuture<'_, usize>;
 
     fn stats(&self) -> KeysFuture<'_, Stats>;
 
@@ -61,6 +72,58 @@ pub(super) fn keys_of(context: &RequestContext) -> Result<Box<dyn Keys + '_>, Ap
          it, set X-Scope-OrgID to `default`",
         context.caller.tenant.as_str()
     )))
+}
+
+/// Commands that only read, for one server.
+#[derive(Clone)]
+pub(super) struct Inspection {
+    /// `None` for the default one.
+    database: Option<usize>,
+    place: Place,
+    commands: Vec<(Command, Vec<Vec<u8>>)>,
+}
+
+/// A server.
+#[derive(Clone)]
+pub(super) enum Place {
+    /// The one that has this key.
+    Key(Vec<u8>),
+    /// One below [`Keys::node_count`].
+    Node(usize),
+}
+
+impl Inspection {
+    pub(super) fn new(database: Option<usize>, place: Place) -> Inspection {
+        Inspection { database, place, commands: Vec::new() }
+    }
+
+    /// Adds a command.
+    pub(super) fn with(mut self, command: Command, arguments: &[&[u8]]) -> Inspection {
+        self.commands.push((command, arguments.iter().map(|argument| argument.to_vec()).collect()));
+        self
+    }
+}
+
+/// A reply that is a number and not negative.
+pub(super) fn number_in(reply: &Value) -> Option<u64> {
+    if let Value::Int(number) = reply { u64::try_from(*number).ok() } else { None }
+}
+
+/// A reply that is not a collection, as text.
+pub(super) fn text_in(reply: &Value) -> String {
+    match reply {
+        Value::BulkString(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        other => redis::from_redis_value_ref(other).unwrap_or_default(),
+    }
+}
+
+/// All texts of a reply in their order, however RESP2 or RESP3 nests them.
+pub(super) fn texts_in(reply: &Value) -> Vec<String> {
+    match reply {
+        Value::Array(items) | Value::Set(items) => items.iter().flat_map(texts_in).collect(),
+        Value::Map(pairs) => pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(texts_in).collect(),
+        other => vec![text_in(other)],
+    }
 }
 
 /// A string to be set.

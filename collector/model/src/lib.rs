@@ -10,6 +10,7 @@
 mod amount;
 mod decoded_metrics;
 mod decoded_records;
+mod environment;
 mod filter;
 mod histogram;
 mod ids;
@@ -42,6 +43,7 @@ pub use decoded_metrics::{
 };
 pub use decoded_records::{AttributeRows, DecodedRecords, SpanColumns};
 pub use filter::body_path::BodyPath;
+pub use environment::{ENVIRONMENT_KEYS, ENVIRONMENT_LABELS, Environment, SeriesOfEnvironment};
 pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;

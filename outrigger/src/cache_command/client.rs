@@ -33,6 +33,12 @@ impl CacheClient {
         self.0.json(self.0.accepted(response).await?).await
     }
 
+    /// Sends a request without a body, and returns the response if it succeeded.
+    pub(super) async fn call(&self, method: &str, path: &str) -> Result<Value, Failure> {
+        let response = self.0.send(self.0.request(method, path), Default::default()).await?;
+        self.0.json(self.0.accepted(response).await?).await
+    }
+
     /// Reads a streamed response line by line, until it ends or `take` stops it.
     pub(super) async fn follow(
         &self,

@@ -1,7 +1,7 @@
 //! Responses of the queue-bridge as text.
 
 use crate::table::Table;
-use queue_bridge::api_types::{DeadLetterBody, RouteStatus, TopicBody};
+use queue_bridge::api_types::{ConsumerBody, DeadLetterBody, RouteStatus, TopicBody};
 use serde_json::Value;
 
 /// Longest error text of a dead letter in a table.
@@ -50,6 +50,15 @@ pub(super) fn dead_letters(letters: &[DeadLetterBody]) -> String {
         ]
     });
     Table::new(rows).header(["sequence", "since", "reason", "attempts", "id", "error"]).align_right([0, 3]).to_string()
+}
+
+/// Consumers, with the time since each last pulled.
+pub(super) fn consumers(consumers: &[ConsumerBody]) -> String {
+    let rows = consumers.iter().map(|ConsumerBody { id, idle_ms, delivered }| {
+        let name = if id.name.is_empty() { dash() } else { id.name.clone() };
+        [name, id.address.clone(), age(*idle_ms), delivered.to_string(), id.user_agent.clone()]
+    });
+    Table::new(rows).header(["name", "address", "idle", "delivered", "user agent"]).align_right([2, 3]).to_string()
 }
 
 /// Routes to RabbitMQ.

@@ -4,7 +4,7 @@ use crate::capabilities::BackendKind;
 use crate::error::BackendError;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
-use queue_engine::{
+use queue_engine::{Unsettled, 
     Action, DeadLetter, Delivery, Name, NewMessage, Page, PageSize, Published, PullRequest, Receipt, Redriven,
     Selected, Settled, SubscriptionId, SubscriptionRef, SubscriptionSettings, SubscriptionView, TopicPosition,
     TopicSettings, TopicView,
@@ -119,6 +119,13 @@ pub trait QueueBackend: Send + Sync {
 
     /// One subscription.
     async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError>;
+
+    /// The oldest unsettled messages of a subscription, as far as [`Capability::Peeking`](crate::Capability::Peeking) goes. None is
+    /// leased.
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError>;
+
+    /// Drops the unsettled messages of a subscription, which ends its leases. Dead letters stay.
+    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError>;
 
     /// Changes the settings of a subscription. A missing one is created with its topic, and begins at `start`.
     async fn change_subscription(

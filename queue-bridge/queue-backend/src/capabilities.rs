@@ -33,6 +33,10 @@ pub enum Capability {
     SequencePositions,
     /// A topic is read without a subscription.
     Browsing,
+    /// The unsettled messages of a subscription are listed.
+    Peeking,
+    /// All of them are dropped.
+    Purging,
     /// `retention_ms`, `max_bytes` and `overflow`.
     TopicSettings,
     /// `dead_letter_retention_ms` and `dead_letter_max_bytes`.
@@ -58,7 +62,7 @@ impl Support {
 
 impl Capability {
     /// All, in the order of the table.
-    pub const ALL: [Capability; 9] = [
+    pub const ALL: [Capability; 11] = [
         Capability::Replicas,
         Capability::NativeClients,
         Capability::IdempotencyKeys,
@@ -66,6 +70,8 @@ impl Capability {
         Capability::Seeking,
         Capability::SequencePositions,
         Capability::Browsing,
+        Capability::Peeking,
+        Capability::Purging,
         Capability::TopicSettings,
         Capability::DeadLetterLimits,
     ];
@@ -80,6 +86,8 @@ impl Capability {
             Capability::Seeking => "seeking",
             Capability::SequencePositions => "seeking to a sequence",
             Capability::Browsing => "browsing a topic",
+            Capability::Peeking => "listing waiting messages",
+            Capability::Purging => "purging",
             Capability::TopicSettings => "topic settings",
             Capability::DeadLetterLimits => "dead letter limits",
         }
@@ -119,6 +127,8 @@ impl BackendKind {
             (RabbitMq, Seeking | SequencePositions) => No("a queue forgets settled messages, so publish them again"),
             (Kafka, SequencePositions) => No("use a time, `earliest` or `latest`"),
             (RabbitMq | Kafka, Browsing) => No("pull from a subscription of your own"),
+            (RabbitMq | Kafka, Peeking) => Yes("only those that the queue-bridge has fetched for consumers of the HTTP API"),
+            (RabbitMq | Kafka, Purging) => Yes("delayed messages and retries still arrive when they are due"),
             (RabbitMq, TopicSettings) => No("set a policy on the queues"),
             (Kafka, TopicSettings) => No("set `retention.ms` and `retention.bytes` at the broker"),
             (RabbitMq | Kafka, DeadLetterLimits) => No("dead letters stay until you redrive or delete them"),

@@ -20,7 +20,7 @@ use queue_backend::{
     BackendError, BackendKind, Capability, Owner, PullOutcome, QueueBackend, ReplicaAddress, SubscriptionChange,
     TopicChange, Verdicts,
 };
-use queue_engine::{
+use queue_engine::{Unsettled, 
     Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven, Selected, Settled,
     SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
 };
@@ -224,6 +224,19 @@ impl QueueBackend for BrokerBackend {
 
     async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
         self.count(&*self.find(of)?).await
+    }
+
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError> {
+        // Starting a session would take the queue from its native consumers.
+        let session = self.session(&self.find(of)?.queue.name);
+        Ok(session.map(|session| session.read(|window, now| window.peek(most, now))).unwrap_or_default())
+    }
+
+    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        let subscription = self.find(of)?;
+        let _alone = self.lock(&subscription.queue.name).await;
+        self.close_session(&subscription.queue.name).await;
+        self.broker.purge(&subscription.queue).await
     }
 
     async fn change_subscription(

@@ -156,6 +156,11 @@ pub trait Broker: Send + Sync {
     /// Moves a queue without a session. Only called if the broker supports seeking, and never with a sequence.
     async fn seek(&self, queue: &Queue, to: TopicPosition) -> Result<(), BackendError>;
 
+    /// Drops the messages of a queue without a session.
+    async fn purge(&self, queue: &Queue) -> Result<(), BackendError> {
+        self.seek(queue, TopicPosition::Latest).await
+    }
+
     /// Counts what a queue holds.
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError>;
 

@@ -12,7 +12,7 @@ use crate::envelope::{Envelope, cut};
 use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE, RETRY_PAUSE};
 use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
-use queue_engine::{
+use queue_engine::{PageSize, Unsettled, 
     Action, DeadReason, Delivery, Message, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -309,6 +309,22 @@ impl Window {
     pub(crate) fn leased_count(&self, now: Now) -> u64 {
         self.held.values().filter(|held| matches!(held.state, State::Leased { until } if until > now.steady)).count()
             as u64
+    }
+
+    /// Its first messages.
+    pub(crate) fn peek(&self, most: PageSize, now: Now) -> Vec<Unsettled> {
+        let mut bytes = 0;
+        let fits = |held: &&Held| {
+            let is_below = bytes < most.bytes;
+            bytes += held.message.stored_len() as u64;
+            is_below
+        };
+        let shown = |held: &Held| Unsettled {
+            message: held.message.clone(),
+            is_leased: matches!(held.state, State::Leased { until } if until > now.steady),
+            attempts: held.envelope.attempts,
+        };
+        self.held.values().take(most.messages).take_while(fits).map(shown).collect()
     }
 
     /// When its oldest message was published.

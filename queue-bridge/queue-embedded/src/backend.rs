@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
 use queue_backend::limits::INLINE_BYTES_MAX;
 use queue_backend::{BackendError, BackendKind, PullOutcome, QueueBackend, SubscriptionChange, TopicChange, Verdicts};
-use queue_engine::{
+use queue_engine::{Unsettled, 
     Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Pulled, QueueError, Receipt, Redriven, Selected,
     Settled, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
 };
@@ -108,7 +108,8 @@ impl QueueBackend for Embedded {
     }
 
     async fn topic(&self, tenant: &TenantName, topic: &Name) -> Result<TopicView, BackendError> {
-        Ok(self.engine.topic(tenant, topic)?)
+        let (engine, tenant, topic) = (self.engine.clone(), tenant.clone(), topic.clone());
+        blocking(move || engine.topic(&tenant, &topic)).await
     }
 
     async fn change_topic(&self, tenant: &TenantName, topic: &Name, change: TopicChange) -> Result<(), BackendError> {
@@ -125,7 +126,17 @@ impl QueueBackend for Embedded {
     }
 
     async fn subscription(&self, of: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError> {
-        Ok(self.engine.subscription(of)?)
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        blocking(move || engine.subscription(of.as_ref())).await
+    }
+
+    async fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, BackendError> {
+        let (engine, of) = (self.engine.clone(), of.to_id());
+        blocking(move || engine.peek(of.as_ref(), most)).await
+    }
+
+    async fn purge(&self, of: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.seek(of, TopicPosition::Latest).await
     }
 
     async fn change_subscription(

@@ -54,7 +54,7 @@ pub struct SubscriptionView {
     pub in_flight: u64,
     /// Dead letters.
     pub dead: u64,
-    /// Publish time of the oldest message that is neither settled nor dead; in a part, up to one group earlier.
+    /// Publish time of the oldest message that is neither settled nor dead.
     pub oldest_at: Option<Timestamp>,
     /// What happened since the start.
     pub counts: SubscriptionCounts,
@@ -91,16 +91,30 @@ pub enum TopicPosition {
     Time(Timestamp),
 }
 
-fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> SubscriptionView {
+/// The oldest message of a subscription may be this one on the disk, unless an open one is older.
+#[derive(Clone, Copy)]
+struct OldestOnDisk {
+    topic: u32,
+    sequence: u64,
+    oldest_open: Option<Timestamp>,
+}
+
+/// A view whose `oldest_at` may be too early, until [`Engine::exact`] has read the message.
+type Estimate = (SubscriptionView, Option<OldestOnDisk>);
+
+fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Estimate {
     let unseen = topic.unseen_from(subscription.next, now);
     let deferred = Cause::ALL.map(|cause| subscription.deferred(cause));
     let deferred_count: u64 = deferred.iter().map(|deferred| deferred.message_count()).sum();
     let first_deferred = deferred.iter().filter_map(|deferred| deferred.within(0..=u64::MAX).next()).min();
-    let oldest = [subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now)];
+    let (oldest_open, stored) = (subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now));
+    let oldest = [oldest_open, stored.map(|(time, _)| time)];
+    let on_disk = stored.and_then(|(time, sequence)| sequence.filter(|_| oldest_open.is_none_or(|open| open > time)));
+    let on_disk = on_disk.map(|sequence| OldestOnDisk { topic: subscription.topic, sequence, oldest_open });
     let mut counts = subscription.counts;
     subscription.expired_reported = subscription.expired_reported.max(counts.expired + unseen.expired);
     counts.expired = subscription.expired_reported;
-    SubscriptionView {
+    let view = SubscriptionView {
         name: subscription.name.clone(),
         settings: subscription.settings.clone(),
         created_at: subscription.created_at,
@@ -110,17 +124,19 @@ fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Subscrip
         dead: subscription.dead().len() as u64,
         oldest_at: oldest.into_iter().flatten().min(),
         counts,
-    }
+    };
+    (view, on_disk)
 }
 
 impl QueueState {
-    fn view(&mut self, topic: u32, now: Now) -> Option<TopicView> {
+    /// The view lacks its subscriptions, which come with it.
+    fn view(&mut self, topic: u32, now: Now) -> Option<(TopicView, Vec<Estimate>)> {
         let topic = self.topics.get(&topic)?;
         let mut subscriptions = Vec::with_capacity(topic.subscriptions.len());
         for id in topic.subscriptions.values() {
             subscriptions.extend(self.subscriptions.get_mut(id).map(|of| view_of(topic, of, now)));
         }
-        Some(TopicView {
+        let view = TopicView {
             tenant: topic.tenant.clone(),
             name: topic.name.clone(),
             settings: topic.settings.clone(),
@@ -129,26 +145,43 @@ impl QueueState {
             bytes: topic.stored_bytes + topic.recent_bytes,
             next_sequence: topic.next,
             counts: topic.counts,
-            subscriptions,
-        })
+            subscriptions: Vec::new(),
+        };
+        Some((view, subscriptions))
     }
 }
 
 impl Engine {
-    /// The topics of one tenant, or of all. Each view is consistent in itself; the lock is released between topics.
+    /// Blocks on the disk. If that fails, the estimate stays.
+    fn exact(&self, (mut view, on_disk): Estimate) -> SubscriptionView {
+        if let Some(OldestOnDisk { topic, sequence, oldest_open }) = on_disk
+            && let Ok(Some(message)) = self.fetch_from(topic, sequence)
+        {
+            view.oldest_at = oldest_open.into_iter().chain([message.published_at()]).min();
+        }
+        view
+    }
+
+    fn exact_topic(&self, (view, subscriptions): (TopicView, Vec<Estimate>)) -> TopicView {
+        TopicView { subscriptions: subscriptions.into_iter().map(|one| self.exact(one)).collect(), ..view }
+    }
+
+    /// The topics of one tenant, or of all. Each view is consistent in itself; the lock is released between topics. May block on
+    /// the disk, as [`Engine::topic`] and [`Engine::subscription`] may.
     pub fn topics(&self, tenant: Option<&TenantName>) -> Vec<TopicView> {
         let (now, mut views, mut from) = (self.shared.now(), Vec::new(), 0);
-        loop {
+        'all: loop {
             let mut state = self.shared.lock();
             let mut looked_at = 0;
             while looked_at < LOOKED_AT_ONCE {
-                let Some((id, topic)) = state.topics.range(from..).next() else { return views };
+                let Some((id, topic)) = state.topics.range(from..).next() else { break 'all };
                 let (id, is_meant) = (*id, tenant.is_none_or(|tenant| topic.tenant == *tenant));
                 looked_at += 1 + if is_meant { topic.subscriptions.len() } else { 0 };
                 views.extend(is_meant.then(|| state.view(id, now)).flatten());
                 from = id + 1;
             }
         }
+        views.into_iter().map(|view| self.exact_topic(view)).collect()
     }
 
     /// The subscriptions that carry a note from the API, each with its note.
@@ -171,7 +204,9 @@ impl Engine {
         let now = self.shared.now();
         let mut state = self.shared.lock();
         let id = state.topic_id(tenant, name)?;
-        state.view(id, now).ok_or_else(|| QueueError::NoTopic(name.to_string()))
+        let view = state.view(id, now);
+        drop(state);
+        view.map(|view| self.exact_topic(view)).ok_or_else(|| QueueError::NoTopic(name.to_string()))
     }
 
     /// Creates a topic with these settings, or applies them to the existing one.
@@ -228,7 +263,8 @@ impl Engine {
         let subscription = state.subscription_id(&of)?;
         let subscription = state.subscriptions.get_mut(&subscription);
         let found = subscription.and_then(|found| Some(view_of(state.topics.get(&found.topic)?, found, now)));
-        found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
+        drop(guard);
+        found.map(|view| self.exact(view)).ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))
     }
 
     /// Creates a subscription with these settings that starts at `next`, or applies them to the existing one. A missing

@@ -14,6 +14,7 @@
 //! describes the files. Start at [`open`], then [`Engine::publish`] and [`Engine::pull`].
 
 mod administration;
+mod backlog;
 mod bytes_at;
 mod checkpoint;
 mod clocks;
@@ -47,6 +48,7 @@ mod subscription;
 mod topic;
 
 pub use administration::{Page, PageSize, SubscriptionView, TopicPosition, TopicView};
+pub use backlog::Unsettled;
 pub use clocks::When;
 pub use dead_letters::{DeadLetter, Redriven, Selected};
 pub use engine::{Engine, OnReady, SubscriptionId, SubscriptionRef, UnreadGroup, WhenDurable};

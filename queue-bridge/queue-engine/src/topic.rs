@@ -154,14 +154,15 @@ impl Topic {
     }
 
     /// When the first message from `sequence` on was published that can be handed out, or one shortly before it.
-    pub(crate) fn oldest_from(&self, sequence: u64, now: Now) -> Option<Timestamp> {
+    /// With that comes the sequence of the message to read for the exact time, if it is within a group of a part.
+    pub(crate) fn oldest_from(&self, sequence: u64, now: Now) -> Option<(Timestamp, Option<u64>)> {
         for part in self.parts.values().filter(|part| part.last() >= sequence) {
             if part.run().unseen(sequence, now).waiting == 0 {
                 continue;
             }
             let group = part.groups.iter().find(|group| group.run().unseen(sequence, now).waiting > 0);
             if let Some(group) = group {
-                return Some(group.begins_at);
+                return Some((group.begins_at, (sequence > group.first).then_some(sequence)));
             }
         }
         let is_waiting = |message: &&Message| !message.is_expired(now);
@@ -172,7 +173,7 @@ impl Topic {
             let mut messages =
                 self.recent_from(sequence.max(run.first)).take_while(|message| message.sequence() <= run.last);
             if let Some(waiting) = messages.find(is_waiting) {
-                return Some(waiting.published_at());
+                return Some((waiting.published_at(), None));
             }
         }
         None

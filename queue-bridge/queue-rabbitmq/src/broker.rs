@@ -13,7 +13,7 @@ mod publisher;
 
 use crate::connection::Endpoints;
 use crate::properties::ROUTING_KEY;
-use crate::topology::message_count;
+use crate::topology::{message_count, purge_queue};
 use async_trait::async_trait;
 use basics::KIB;
 use link::Link;
@@ -130,6 +130,14 @@ impl Broker for RabbitMq {
 
     async fn seek(&self, _: &Queue, _: TopicPosition) -> Result<(), BackendError> {
         Err(self.kind().unsupported(Capability::Seeking))
+    }
+
+    async fn purge(&self, queue: &Queue) -> Result<(), BackendError> {
+        let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
+        for name in backlog.iter().chain([&queue.name]) {
+            self.admin.run(async |connection| purge_queue(connection, name).await).await?;
+        }
+        Ok(())
     }
 
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError> {

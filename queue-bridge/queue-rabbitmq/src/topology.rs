@@ -2,7 +2,7 @@
 
 use crate::connection::within;
 use crate::error::{NOT_FOUND, RabbitError};
-use lapin::options::{ExchangeDeclareOptions, QueueDeclareOptions};
+use lapin::options::{QueuePurgeOptions, ExchangeDeclareOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
 use std::time::Duration;
@@ -24,6 +24,15 @@ pub(crate) async fn ensure_queue(connection: &Connection, name: &str) -> Result<
 /// Counts the messages that wait in a queue; `None` when there is no such queue.
 pub(crate) async fn message_count(connection: &Connection, name: &str) -> Result<Option<u64>, RabbitError> {
     Ok(look_up(connection, name).await?.map(|queue| queue.message_count().into()))
+}
+
+/// Drops the messages that wait in a queue, if there is such a queue.
+pub(crate) async fn purge_queue(connection: &Connection, name: &str) -> Result<(), RabbitError> {
+    let channel = within("open a channel", connection.create_channel()).await?;
+    match within("purge the queue", channel.queue_purge(name.into(), QueuePurgeOptions::default())).await {
+        Err(error) if error.reply_code() != Some(NOT_FOUND) => Err(error),
+        Ok(_) | Err(_) => Ok(()),
+    }
 }
 
 /// Reads the counts of a queue; `None` when there is no such queue.

@@ -1,8 +1,9 @@
 //! Passes a request on to the owner of its subscription, and follows the subscription when its owner ends.
 
-use super::{TENANT_HEADER, TOKEN_HEADER};
+use super::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::api_error::ApiError;
 use crate::body;
+use crate::consumers::ConsumerId;
 use crate::limits::{FAILOVER_DEADLINE, OWNERS_ASKED_AT_ONCE, SETTLE_BYTES_MAX};
 use crate::metrics::Metric;
 use crate::routes::TOPICS;
@@ -57,6 +58,8 @@ struct Call<'c> {
     method: Method,
     target: &'c str,
     body: Bytes,
+    /// The [`ConsumerId`] of the caller, as JSON.
+    consumer: Option<HeaderValue>,
 }
 
 impl Forwarder {
@@ -73,7 +76,9 @@ impl Forwarder {
         let (parts, incoming) = request.into_parts();
         let whole = body::read_long(incoming, &self.shares.of(of.tenant).memory, SETTLE_BYTES_MAX).await?;
         let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
-        let call = Call { of, method: parts.method.clone(), target, body: whole.bytes.clone() };
+        let consumer = parts.extensions.get::<Caller>().map(|caller| ConsumerId::of(caller, &parts.headers));
+        let consumer = consumer.and_then(|one| HeaderValue::from_bytes(&serde_json::to_vec(&one).ok()?).ok());
+        let call = Call { of, method: parts.method.clone(), target, body: whole.bytes.clone(), consumer };
         let Some(response) = self.call_owner(&call).await? else {
             return Ok(Routed::Here(Request::from_parts(parts, Body::new(Full::new(whole.bytes)))));
         };
@@ -117,7 +122,7 @@ impl Forwarder {
         }
         let target = format!("{TOPICS}{}/subscriptions/{}", of.topic, of.subscription);
         let Some(response) =
-            self.call_owner(&Call { of, method: Method::GET, target: &target, body: Bytes::new() }).await?
+            self.call_owner(&Call { of, method: Method::GET, target: &target, body: Bytes::new(), consumer: None }).await?
         else {
             let view = self.backend.subscription(of).await?;
             return Ok(Some(SubscriptionBody::new(&view, self.backend.kind(), now)));
@@ -181,6 +186,7 @@ impl Forwarder {
             .uri(format!("https://{}{}", owner.authority, call.target))
             .header(TOKEN_HEADER, owner.token.expose())
             .header(TENANT_HEADER, call.of.tenant.as_str())
+            .header(CONSUMER_HEADER, call.consumer.clone().unwrap_or(HeaderValue::from_static("")))
             .body(Full::new(call.body.clone()));
         let response =
             self.client(owner)?.request(request.map_err(|error| error.to_string())?).await.map_err(|error| {

@@ -1,8 +1,9 @@
 //! The listener at which a replica takes the requests that others forward.
 
-use super::{TENANT_HEADER, TOKEN_HEADER};
+use super::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::config::{BackendConfig, REPLICAS_KEY};
 use crate::error::QueueBridgeError;
+use crate::consumers::ConsumerId;
 use crate::routes::Api;
 use http::{Request, Response, StatusCode};
 use queue_backend::ReplicaAddress;
@@ -104,6 +105,10 @@ impl ReplicaApp {
             return Err(StatusCode::UNAUTHORIZED);
         }
         let tenant = tenant.and_then(|name| name.parse().ok()).ok_or(StatusCode::BAD_REQUEST)?;
+        let consumer = headers.get(CONSUMER_HEADER).and_then(|json| serde_json::from_slice::<ConsumerId>(json.as_bytes()).ok());
+        if let Some(consumer) = consumer {
+            request.extensions_mut().insert(consumer);
+        }
         request.extensions_mut().get_mut::<Caller>().ok_or(StatusCode::UNAUTHORIZED)?.tenant = tenant;
         self.api.respond_as_owner(request).await.ok_or(StatusCode::MISDIRECTED_REQUEST)
     }

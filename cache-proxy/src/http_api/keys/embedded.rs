@@ -4,21 +4,22 @@
 //!
 //! Start at [`EmbeddedKeys::step`].
 
-use super::{Batch, Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::{Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
 use crate::cache::Cache;
 use crate::durable::{Syncing, is_durable};
 use crate::embedded::output::Output;
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, reserve};
 use crate::http_api::error::ApiError;
-use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
 use crate::http_api::usage::{HotKey, Stats, counters, usage};
 use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
 use crate::tenants::Turn;
 use bytes::Bytes;
-use cache_engine::limits::ARGUMENT_FRAME_BYTES;
+use cache_engine::limits::{ARGUMENT_FRAME_BYTES, DATABASES};
 use cache_engine::{Caller, LONG_EFFORT};
+use redis::Value;
 use resp::{Command, OwnedRequest, Protocol, parse_integer};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -159,22 +160,29 @@ impl Keys for EmbeddedKeys<'_> {
         })
     }
 
-    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>> {
-        self.step(Footprint::of_key(&key, 0), move |turn| {
-            let kind = run(turn, Command::Type, &[&key])?.string();
-            if kind == "none" {
-                return Ok(None);
-            }
-            let ttl_ms = u64::try_from(run(turn, Command::Pttl, &[&key])?.number()).ok();
-            let mut description = KeyDescription { kind, ttl_ms, ..KeyDescription::default() };
-            if let Some(command) = count_command(&description.kind) {
-                description.elements = Some(run(turn, command, &[&key])?.number());
-            } else {
-                description.bytes = Some(run(turn, Command::Strlen, &[&key])?.number());
-                description.value = Some(run(turn, Command::Getrange, &[&key, b"0", LAST_SHOWN_INDEX])?.string());
-            }
-            Ok(Some(description))
+    fn inspect(&self, Inspection { database, commands, .. }: Inspection) -> KeysFuture<'_, Vec<Value>> {
+        self.step(None, move |turn| {
+            let caller = caller_in(database)?;
+            commands.iter().map(|(command, arguments)| run_as(turn, &caller, *command, arguments)).collect()
         })
+    }
+
+    fn unlink(&self, database: Option<usize>, key: Vec<u8>) -> KeysFuture<'_, bool> {
+        self.step(None, move |turn| Ok(run_as(turn, &caller_in(database)?, Command::Unlink, &[key])? == Value::Int(1)))
+    }
+
+    fn databases(&self) -> KeysFuture<'_, (usize, BTreeMap<usize, u64>)> {
+        self.step(None, |turn| {
+            let size_of = |database| {
+                let size = run_as(turn, &Caller { database, ..CALLER }, Command::Dbsize, &[])?;
+                Ok((database, super::number_in(&size).unwrap_or(0)))
+            };
+            Ok((CALLER.database, (0..DATABASES).map(size_of).collect::<Result<_, ApiError>>()?))
+        })
+    }
+
+    fn node_count(&self) -> KeysFuture<'_, usize> {
+        Box::pin(async { Ok(1) })
     }
 
     fn stats(&self) -> KeysFuture<'_, Stats> {
@@ -226,6 +234,26 @@ fn set(turn: &mut Turn<'_>, Entry { key, value, ttl }: &Entry) -> Result<(), Api
     }
 }
 
+fn caller_in(database: Option<usize>) -> Result<Caller, ApiError> {
+    match database.unwrap_or(CALLER.database) {
+        database @ ..DATABASES => Ok(Caller { database, ..CALLER }),
+        _ => Err(ApiError::invalid(format_args!("database must be from 0 to {}", DATABASES - 1))),
+    }
+}
+
+/// Runs a command of an operator, which is left out of the tenant's counts.
+fn run_as(turn: &mut Turn<'_>, caller: &Caller, command: Command, arguments: &[Vec<u8>]) -> Result<Value, ApiError> {
+    let request = OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)));
+    let mut out = Output::new(&turn.tenant().budget);
+    if command == Command::Slowlog {
+        turn.statistics.respond(&request.borrow(), &mut out.reply(Protocol::Two)).map_err(ApiError::from_reply)?;
+    } else {
+        turn.engine.run(caller, command, &request.borrow(), &mut out.reply(Protocol::Two));
+    }
+    let reply = ScalarReply::new(out.into_paid().ok_or(ApiError::NoMemory)?)?;
+    redis::parse_redis_value(&reply.bytes).map_err(|_| ApiError::Internal)
+}
+
 /// Runs a command whose reply is a scalar.
 fn run(turn: &mut Turn<'_>, command: Command, arguments: &[&[u8]]) -> Result<ScalarReply, ApiError> {
     let request = OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().copied()));
@@ -271,9 +299,5 @@ impl ScalarReply {
             Some(b'$') if self.line() != b"-1" => Some(self.bytes.slice(self.line_end + 2..self.bytes.len() - 2)),
             _ => None,
         }
-    }
-
-    fn string(&self) -> String {
-        String::from_utf8_lossy(&self.text().unwrap_or_default()).into_owned()
     }
 }

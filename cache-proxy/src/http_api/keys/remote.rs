@@ -2,18 +2,18 @@
 //!
 //! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
 
-use super::{Batch, Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::{Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Place, Precondition, StoredValue, etag, matches, millis};
 use crate::backend::{Backend, Call, Replies};
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, off_loop_if_long};
 use crate::http_api::error::ApiError;
-use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
 use crate::http_api::usage::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
 use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
 use redis::{FromRedisValue, InfoDict, Value};
 use resp::slot_of;
 use service::paid;
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -34,6 +34,8 @@ const PUT_IF: &str = "
 const DELETE_IF: &str = "
     if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
     return redis.call('DEL', KEYS[1])";
+/// Argument: the database. A script's `SELECT` does not outlast it, and if it fails, nothing is deleted.
+const UNLINK_IN: &str = "redis.call('SELECT', ARGV[1]) return redis.call('UNLINK', KEYS[1])";
 /// Arguments: amount, ttl. The sum is read back as a string, because Lua's numbers have only 53 bits.
 const COUNT: &str = "
     local is_new = redis.call('EXISTS', KEYS[1]) == 0
@@ -200,24 +202,51 @@ impl Keys for RemoteKeys<'_> {
         })
     }
 
-    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>> {
+    fn inspect(&self, Inspection { database, place, commands }: Inspection) -> KeysFuture<'_, Vec<Value>> {
         Box::pin(async move {
-            let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"PTTL", &key]]).await?;
-            let (kind, ttl_ms) = (replies.take::<String>(0)?, u64::try_from(replies.take::<i64>(1)?).ok());
-            if kind == "none" {
-                return Ok(None);
+            if commands.is_empty() {
+                return Ok(Vec::new());
             }
-            let mut description = KeyDescription { kind, ttl_ms, ..KeyDescription::default() };
-            if let Some(command) = count_command(&description.kind) {
-                description.elements = Some(self.query(&key, &[&[command.name().as_bytes(), &key]]).await?.take(0)?);
-            } else if description.kind == "string" {
-                let commands: [&[&[u8]]; 2] = [&[b"GETRANGE", &key, b"0", LAST_SHOWN_INDEX], &[b"STRLEN", &key]];
-                let mut replies = self.query(&key, &commands).await?;
-                description.bytes = Some(replies.take(1)?);
-                description.value = replies.into_value()?.map(|value| String::from_utf8_lossy(&value).into_owned());
-            }
-            Ok(Some(description))
+            // The connection returns to its pool in its own database.
+            let own = self.backend.url.database;
+            let selects = database.filter(|other| *other != own).map(|other| [other, own].map(|number| number.to_string()));
+            let select = |at: usize| selects.as_ref().map(|numbers| vec![b"SELECT".as_slice(), numbers[at].as_bytes()]);
+            let words = commands.iter().map(|(command, arguments)| {
+                std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)).collect()
+            });
+            let all: Vec<Vec<&[u8]>> = select(0).into_iter().chain(words).chain(select(1)).collect();
+            let all: Vec<&[&[u8]]> = all.iter().map(Vec::as_slice).collect();
+            let mut replies = match &place {
+                Place::Key(key) => self.query(key, &all).await?,
+                Place::Node(node) => self.backend.call_at(*node, Call::read(b"", &all, &self.context.tenant.budget)?).await?,
+            };
+            let values = (0..all.len()).map(|index| replies.take(index)).collect::<Result<Vec<Value>, _>>()?;
+            Ok(values.into_iter().skip(usize::from(selects.is_some())).take(commands.len()).collect())
         })
+    }
+
+    fn unlink(&self, database: Option<usize>, key: Vec<u8>) -> KeysFuture<'_, bool> {
+        Box::pin(async move {
+            let call = match database.filter(|other| *other != self.backend.url.database) {
+                Some(other) => self.prepare_script(UNLINK_IN, &[&key], &[other.to_string().as_bytes()])?,
+                None => self.prepare(&[&key], &[b"UNLINK", &key])?,
+            };
+            Ok(self.backend.call(call).await?.take::<i64>(0)? == 1)
+        })
+    }
+
+    fn databases(&self) -> KeysFuture<'_, (usize, BTreeMap<usize, u64>)> {
+        Box::pin(async {
+            let mut sizes = BTreeMap::new();
+            for mut replies in self.backend.call_each(&[b"INFO", b"keyspace"], &self.context.tenant.budget).await? {
+                key_counts(&replies.take(0)?).for_each(|(database, keys)| *sizes.entry(database).or_default() += keys);
+            }
+            Ok((self.backend.url.database, sizes))
+        })
+    }
+
+    fn node_count(&self) -> KeysFuture<'_, usize> {
+        Box::pin(async { Ok(self.backend.node_count().await?) })
     }
 
     fn stats(&self) -> KeysFuture<'_, Stats> {
@@ -240,7 +269,7 @@ impl Keys for RemoteKeys<'_> {
             };
             let usage = Usage {
                 counts,
-                keys: infos.iter().map(key_count).sum(),
+                keys: infos.iter().flat_map(key_counts).map(|(_, keys)| keys).sum(),
                 limit_bytes: sum("maxmemory"),
                 clients: self.context.cache.clients.count(),
                 namespaces: groups.collect(),
@@ -285,10 +314,12 @@ fn optional<T: FromRedisValue>(replies: Option<&mut Replies>, index: usize) -> O
     replies?.take(index).ok()
 }
 
-/// Adds up the keys of all databases, which `INFO` lists as `db0:keys=12,...`.
-fn key_count(info: &InfoDict) -> u64 {
-    let databases = info.keys().filter(|name| name.starts_with("db")).filter_map(|name| info.get::<String>(name));
-    databases.filter_map(|line| line.strip_prefix("keys=")?.split(',').next()?.parse::<u64>().ok()).sum()
+/// The keys of each database, which `INFO` lists as `db0:keys=12,...`.
+fn key_counts(info: &InfoDict) -> impl Iterator<Item = (usize, u64)> {
+    info.keys().filter_map(|name| {
+        let keys = info.get::<String>(name)?.strip_prefix("keys=")?.split(',').next()?.parse().ok()?;
+        Some((name.strip_prefix("db")?.parse().ok()?, keys))
+    })
 }
 
 /// Names the key that holds the lease for `key`, in the same slot.

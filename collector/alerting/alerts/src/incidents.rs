@@ -3,7 +3,7 @@
 use crate::limits::INCIDENTS_BYTES_MAX;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
 use insights::{FaultKind, Finding, TrackedIncident};
-use model::{CollectorId, LabelSet};
+use model::{CollectorId, Environment, LabelSet};
 use rules::{Alert, AlertState};
 use service::ApiError;
 use service::tenant_file::{Entry, TenantFile};
@@ -81,11 +81,12 @@ impl Incidents {
 pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
     let labels = [
         ("alertname", ALERT_NAME),
+        ("environment", incident.environment.as_ref().map_or("", |environment| &environment.0)),
         ("incident", &incident.id),
         ("service", &incident.service),
         ("severity", incident.severity.name()),
     ];
-    LabelSet::new(labels.into_iter().map(|(name, value)| (name.into(), value.into())).collect())
+    LabelSet::new(labels.into_iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value.into())).collect())
 }
 
 /// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
@@ -108,8 +109,10 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
         );
     }
     let remark = if incident.is_dismissed { " (closed without a recovery)" } else { "" };
+    let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
+    let place = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
     alert.annotations.push(("description".to_owned(), lines.join("\n")));
-    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), first.headline() + remark)));
+    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), format!("{place}{}{remark}", first.headline()))));
     // The page of failures or delays has the impact and the traces, and lists the cause.
     let has_traces = |one: &&Finding| {
         one.fault()
@@ -121,22 +124,23 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
         .find(has_traces)
         .or(incident.findings.first())
         .filter(|_| !base_url.is_empty())
-        .map(|first| format!("{base_url}{}", path_of(first)));
+        .map(|first| format!("{base_url}{}", path_of(first, incident.environment.as_ref())));
     alert
 }
 
 /// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
-fn path_of(finding: &Finding) -> String {
+fn path_of(finding: &Finding, environment: Option<&Environment>) -> String {
     let encoded = |text: &str| rules::url_query(text).unwrap_or_default().replace('+', "%20");
     let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
     let start = Timestamp(start.0 / 1_000_000_000 * 1_000_000_000);
+    let place = environment.map_or_else(String::new, |environment| format!("&env={}", encoded(&environment.0)));
     match finding {
         Finding::Fault(fault) => format!(
-            "/ui/incident/{}?id={}&at={}&start={start}",
+            "/ui/incident/{}?id={}&at={}&start={start}{place}",
             encoded(&fault.service),
             encoded(&fault.id),
             fault.since
         ),
-        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}", encoded(&pattern.query)),
+        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{place}", encoded(&pattern.query)),
     }
 }

@@ -58,7 +58,8 @@ pub(crate) fn take(
         if guard.check().is_err() {
             return Vec::new();
         }
-        let Some(rollup) = rollup_of(part, fields) else { return Vec::new() };
+        // Rows that are counted by service have one of its streams, which stands for all only in one environment.
+        let Some(rollup) = rollup_of(part, fields, crate::summaries::is_mixed(part, scan.environment.as_ref())) else { return Vec::new() };
         let bytes = rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
         let Ok(memory) = guard.reserve(bytes) else { return Vec::new() };
         let mut pieces = Vec::new();
@@ -81,9 +82,8 @@ pub(crate) fn take(
 }
 
 /// The rollup of a part that knows all of these fields.
-fn rollup_of(part: &Part, fields: &[Field]) -> Option<Arc<Option<Rollup>>> {
+fn rollup_of(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<Arc<Option<Rollup>>> {
     let mut column = None;
-    let mut is_of_streams = false;
     for field in fields {
         match field {
             // An attribute is counted by service, and so is a stream.

@@ -1,7 +1,7 @@
 //! The one loop that reads records, and the one place that divides it among workers.
 //!
 //! A query supplies a filter, a [`Window`] and an [`Accumulator`]. The scan prunes parts and row groups, leaves out
-//! deleted records, checks the guard, accounts for memory and handles damage. It reads in one of two orders:
+//! deleted records and other environments, checks the guard, accounts for memory and handles damage. It reads in one of two orders:
 //! - [`Scan::newest_first`] runs on the caller's thread and stops at the accumulator's floor;
 //! - [`Scan::in_any_order`] runs on as many workers as are free, each with its own accumulator.
 //!
@@ -28,7 +28,7 @@ pub(crate) use sources::{Picked, Sources};
 use crate::work::Work;
 use basics::Reservation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, SharedVerdicts, Stop};
-use model::{Filter, RecordPosition, Signal, TimeRange};
+use model::{Environment, Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
 use record_store::Snapshot;
 
@@ -37,6 +37,9 @@ use record_store::Snapshot;
 pub struct Scan {
     /// A compiled filter has caches, so each worker compiles its own.
     filter: Filter,
+    /// The filter as it was given. `filter` also selects the snapshot's environment.
+    own_filter: Filter,
+    pub(crate) environment: Option<Environment>,
     compiled: CompiledFilter,
     window: Window,
     is_replaying: bool,
@@ -103,12 +106,14 @@ impl Scan {
         arrived: Arrived,
         guard: &QueryGuard,
     ) -> Result<Scan, QueryError> {
-        let compiled = CompiledFilter::compile(filter)?;
+        let (own_filter, environment) = (filter.clone(), snapshot.environment().cloned());
+        let filter = environment.as_ref().map_or_else(|| filter.clone(), |one| Filter::And(vec![one.filter(), filter.clone()]));
+        let compiled = CompiledFilter::compile(&filter)?;
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
         let window = Window { range: range.intersect(compiled.time_range()), ..window };
         let sources = Sources::new(snapshot, &window, arrived, guard);
-        Ok(Scan { filter: filter.clone(), compiled, window, is_replaying: snapshot.is_replaying(), sources })
+        Ok(Scan { filter, own_filter, environment, compiled, window, is_replaying: snapshot.is_replaying(), sources })
     }
 
     /// A scan that matches every record of a range.
@@ -126,8 +131,9 @@ impl Scan {
         if self.sources.has_unreachable() { Err(Stop::CutShort(CutShort::Unreachable)) } else { Ok(()) }
     }
 
+    /// The filter as it was given, without the environment.
     pub(crate) fn filter(&self) -> &Filter {
-        &self.filter
+        &self.own_filter
     }
 
     pub(crate) fn compiled(&self) -> &CompiledFilter {

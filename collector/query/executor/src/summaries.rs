@@ -10,9 +10,9 @@
 
 use crate::scan::{ParallelAccumulator, Progress, Scan, ScanResult, Window};
 use basics::Reservation;
-use engine::PieceSummary;
+use engine::{Part, PieceSummary};
 use filter::{QueryError, QueryGuard, Stop};
-use model::{Filter, Stream, TimeRange};
+use model::{Environment, Filter, Stream, TimeRange};
 use record_store::Snapshot;
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ pub struct SummarizedPiece {
     /// The scan's number for its first row group.
     pub(crate) first_source: usize,
     pub(crate) collector: model::CollectorId,
+    is_mixed: bool,
 }
 
 /// A table of a summary. It is charged to the query's memory as long as it is held.
@@ -59,8 +60,18 @@ impl SummarizedPiece {
         self.summary.table_bytes(number).is_some()
     }
 
-    /// Reads a table from disk; `None` when it is missing or damaged.
+    /// True when it may hold records of other environments than the snapshot's.
+    pub fn is_mixed(&self) -> bool {
+        self.is_mixed
+    }
+
+    /// Reads a table from disk; `None` when it is missing or damaged, or the piece [is mixed](SummarizedPiece::is_mixed).
     pub fn table(&self, number: usize, guard: &QueryGuard) -> Result<Option<SummaryTable>, Stop> {
+        if self.is_mixed { Ok(None) } else { self.table_of_all_environments(number, guard) }
+    }
+
+    /// Like [`SummarizedPiece::table`], for a caller that leaves out other environments itself.
+    pub fn table_of_all_environments(&self, number: usize, guard: &QueryGuard) -> Result<Option<SummaryTable>, Stop> {
         guard.check()?;
         let Some(bytes) = self.summary.table_bytes(number) else { return Ok(None) };
         // Twice, because the compressed bytes are held while they are unpacked.
@@ -93,6 +104,11 @@ pub fn scan_with_summaries<A: ParallelAccumulator>(
     Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
 
+/// Whether a part may hold records outside an environment.
+pub(crate) fn is_mixed(part: &Part, environment: Option<&Environment>) -> bool {
+    environment.is_some_and(|own| !part.streams().is_ok_and(|streams| streams.iter().all(|stream| own.has(stream))))
+}
+
 /// Removes the pieces that `accept` accepts from a scan.
 pub(crate) fn take(
     scan: &mut Scan,
@@ -103,6 +119,7 @@ pub(crate) fn take(
     let mut progress = Progress::default();
     scan.sources.take_groups(|part, groups| {
         let mut numbers = Vec::new();
+        let is_mixed = is_mixed(part, scan.environment.as_ref());
         // The records of a part whose list of pieces is damaged are read.
         for summary in part.summaries().unwrap_or_default() {
             let is_within = groups.times_of(summary.groups()).is_some_and(|times| range.intersect(times) == times);
@@ -113,6 +130,7 @@ pub(crate) fn take(
                 first_source: groups.source_of(summary.groups().start),
                 collector: part.collector(),
                 summary,
+                is_mixed,
             };
             match guard.check().and_then(|()| accept(&piece)) {
                 Ok(true) => {

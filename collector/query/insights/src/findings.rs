@@ -9,12 +9,13 @@
 //! - [`outcomes`]: new exceptions, and jumps in client errors;
 //! - [`stops`], [`waits`] and [`steps`]: work that has stopped, waits in a queue, or is skipped.
 //!
-//! [`readings`] come from metrics, [`messages`] from logs, and [`releases`] from both logs and spans. The [`tracked`] findings are
-//! added, and all are joined into [`incidents`].
+//! [`readings`] come from metrics, [`messages`] from logs, and [`new_exceptions`] and [`releases`] from both logs and spans. The
+//! [`tracked`] findings are added, and all are joined into [`incidents`]. All this is done [`by_environment`].
 //!
 //! Start at [`findings`]. [`episodes`] explains how an episode is told from chance.
 
 mod bursts;
+mod by_environment;
 mod candidates;
 mod described;
 mod draft;
@@ -28,6 +29,7 @@ mod life;
 mod measured;
 mod messages;
 mod operations;
+mod new_exceptions;
 mod origin;
 mod outcomes;
 pub(crate) mod query_text;
@@ -42,6 +44,7 @@ mod tracked;
 mod values;
 mod waits;
 
+pub use by_environment::findings;
 pub use fault::{Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Only};
 pub use incidents::{Finding, Incident, Severity};
 pub use life::Watcher;
@@ -185,16 +188,19 @@ impl FindingsResult {
     }
 }
 
-/// Finds what is wrong.
-///
-/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn findings(
+/// The start of the time that a range is compared with.
+pub(crate) fn compared_from(range: TimeRange) -> Timestamp {
+    range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN))
+}
+
+/// Finds what is wrong in records that belong together.
+fn look(
     sources: FindingsSources<'_>,
     request: &FindingsRequest,
     guard: &QueryGuard,
 ) -> Result<FindingsResult, QueryError> {
     let (FindingsSources { logs, spans, .. }, range) = (sources, request.range);
-    let compared_from = range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN));
+    let compared_from = compared_from(range);
     // A fault may begin within the first minutes of data.
     let known_from = compared_from.max(oldest(logs).min(oldest(spans))).min(range.end);
     // Time after the last record would only widen the cells.
@@ -264,6 +270,7 @@ fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Cour
     let readings = &Readings::read(inquiry, sources)?;
     found.extend(readings.faults(inquiry, evidence)?);
     found.extend(messages::new_patterns(inquiry, sources.logs, course, &sample)?);
+    new_exceptions::add(inquiry, sources, evidence, &mut found)?;
     for one in &mut found {
         if let Finding::Fault(fault) = &mut one.finding {
             let near = fault.since.saturating_sub(AFTER_RELEASE)..=fault.since;
@@ -298,6 +305,12 @@ fn name(found: &mut [Found]) {
     }
 }
 
+/// Tells a trace from the others of one query.
+pub(crate) fn trace_key(trace_id: &[u8; 16]) -> u64 {
+    let (halves, _) = trace_id.as_chunks::<8>();
+    u64::from_le_bytes(halves[0]).rotate_left(29) ^ u64::from_le_bytes(halves[1])
+}
+
 /// How many independent observations there are among events, each with its trace and its time.
 fn observations(events: impl Iterator<Item = (u64, i64)>) -> usize {
     let mut events: Vec<(u64, i64)> = events.collect();
@@ -313,7 +326,7 @@ fn sealed_records(snapshot: &Snapshot, range: TimeRange) -> u64 {
 }
 
 /// The time of the oldest record, or before it.
-fn oldest(snapshot: &Snapshot) -> Timestamp {
+pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
     let in_memory = snapshot.batches().iter().map(|batch| batch.time_range().start);
     let in_parts = snapshot.parts().iter().map(|part| part.time_range().start);
     in_memory.chain(in_parts).min().unwrap_or(Timestamp::MAX)

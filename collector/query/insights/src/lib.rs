@@ -1,11 +1,13 @@
-//! Analyses records: service health, the service graph, findings, the path of a request, deployment gates, comparisons,
-//! explanations of empty results, and the search for names.
+//! Analyses records: service health, the service graph, findings, exceptions, database statements, the path of a request,
+//! deployment gates, comparisons, explanations of empty results, and the search for names.
 //!
 //! All reading goes through the scan of `executor`, so its rules on deadlines, memory and damage hold here too.
 //!
-//! Start at [`services`], [`findings`], [`gate`], [`journey`], [`compare`], [`nothing`] and [`TenantNames`].
+//! Start at [`services`], [`findings`], [`exceptions`], [`statements`], [`gate`], [`journey`], [`compare`], [`nothing`] and [`TenantNames`].
 
 mod compare;
+mod environments;
+mod exceptions;
 mod findings;
 mod gate;
 mod journey;
@@ -13,6 +15,8 @@ mod limits;
 mod names;
 mod no_results;
 mod services;
+mod statements;
+mod text_attributes;
 mod traffic;
 
 pub use compare::{
@@ -20,6 +24,8 @@ pub use compare::{
     DurationsResult, ExampleTrace, Explanation, MainOperation, RecordSet, Relation, Sides, SlowOperation, compare,
     compare_records, duration_bound, durations, of_operation, slow_operations,
 };
+pub use environments::{EnvironmentSenders, Environments};
+pub use exceptions::{ExceptionExample, ExceptionGroup, ExceptionsRequest, ExceptionsResult, Frame, exceptions};
 pub use findings::{
     Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Finding, FindingsRequest, FindingsResult,
     FindingsSources, Incident, NewPattern, Only, Release, Severity, SharedValue, TrackedIncident, Watch, Watcher,
@@ -38,8 +44,9 @@ pub use no_results::{CountedFilter, Near, NoResultsReport, NoResultsRequest, fie
 pub use services::{
     Dependency, Edge, Figures, GraphResult, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesResult,
     SeriesShape, ServiceBucket, ServicesRequest, ServicesResult, of_service, operations, qualified_services,
-    service_graph, service_labels, service_series, services,
+    service_graph, service_labels, service_series, services, time_with_data,
 };
+pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsResult, statements};
 pub use traffic::for_each_stream;
 
 #[cfg(test)]

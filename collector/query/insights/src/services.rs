@@ -138,6 +138,11 @@ pub fn services(
     Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
 
+/// The part of a range for which there may be spans: rates are computed from its length.
+pub fn time_with_data(snapshot: &Snapshot, range: TimeRange) -> TimeRange {
+    TimeRange { start: crate::findings::oldest(snapshot).clamp(range.start, range.end.max(range.start)), ..range }
+}
+
 /// The labels of the services that have spans, in order. It never pairs spans, so it is cheap over long ranges.
 pub fn service_labels(
     snapshot: &Snapshot,
@@ -206,8 +211,13 @@ pub(crate) struct Requests {
 impl Requests {
     /// Counts a request. Returns the additional bytes that it needs.
     pub(crate) fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
-        self.errors += Weight::ONE.times(is_error.into());
-        self.durations.of_weight(Weight::ONE).add(nanos)
+        self.add_weighted(nanos, Weight::ONE, is_error)
+    }
+
+    /// Like [`Requests::add`], for a sampled request.
+    pub(crate) fn add_weighted(&mut self, nanos: i64, weight: Weight, is_error: bool) -> u64 {
+        self.errors += weight.times(is_error.into());
+        self.durations.of_weight(weight).add(nanos)
     }
 
     /// Counts requests that all failed, or all did not.

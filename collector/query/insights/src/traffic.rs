@@ -15,7 +15,7 @@ use executor::scanning::{
     Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{Filter, ServiceNames, Stream, TimeRange};
+use model::{Environment, Filter, ServiceNames, Stream, TimeRange};
 use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashSet;
@@ -82,6 +82,7 @@ pub(crate) fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryG
             counter.uses_summaries = false;
         } else if stop != Some(Stop::OUT_OF_MEMORY) || shares.next().and(shares.peek()).is_none() {
             let stopped = stop.map(Stop::cut_short).transpose()?;
+            traffic.counts.keep_environment(selection.snapshot.environment());
             (traffic.cut_short, traffic.work) = (traffic.cut_short.into_iter().chain(stopped).min(), work);
             return Ok(traffic);
         }
@@ -117,7 +118,7 @@ impl Counter<'_> {
     fn add_share(&self, traffic: &mut Traffic, share: Share) -> Result<Option<Stop>, QueryError> {
         let Counter { selection: Selection { snapshot, filter, range }, wanted, guard, uses_summaries } = *self;
         let of_service = if let Wanted::Operations(service) = wanted { Some(crate::of_service(service)) } else { None };
-        let mut operations = of_service.clone().map(OperationTables::new);
+        let mut operations = of_service.clone().map(|filter| OperationTables::new(filter, snapshot));
         let filter = of_service.map_or_else(|| filter.clone(), |service| Filter::And(vec![service, filter.clone()]));
         traffic.counts.calls.begin_share(share);
         let (mut pieces, mut stop) = (Vec::new(), None);
@@ -163,7 +164,10 @@ impl Traffic {
         guard: &QueryGuard,
     ) -> Result<bool, Stop> {
         let Counts { classifier: Classifier { classes, .. }, totals, courses, calls } = &mut self.counts;
-        let read = |table: Table<'_>| piece.table(table.number(), guard);
+        let read = |table: Table<'_>| piece.table_of_all_environments(table.number(), guard);
+        if piece.is_mixed() && !names_environments(piece, guard)? {
+            return Ok(false);
+        }
         let added = match (wanted, operations) {
             (Wanted::Operations(service), Some(operations)) => {
                 let Some(found) = operations.read(piece, service, classes, guard)? else { return Ok(false) };
@@ -205,7 +209,7 @@ impl Traffic {
                 pairing.wants_inbound_parents(classes)
             };
             for piece in pieces.iter().filter(|_| is_wanted) {
-                let table = piece.table(table.number(), guard)?.ok_or(UNUSABLE_SUMMARY)?;
+                let table = piece.table_of_all_environments(table.number(), guard)?.ok_or(UNUSABLE_SUMMARY)?;
                 pairing.offer_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
             }
         }
@@ -226,13 +230,20 @@ impl Traffic {
             return Senders::of(selection.snapshot, selection.range, guard).names;
         }
         let classes = self.counts.classes();
-        (0..).take(classes.len()).map(|class| &classes[class].service).collect()
+        let all = (0..).take(classes.len()).map(|class| &classes[class]);
+        all.filter(|class| class.is_in(selection.snapshot.environment())).map(|class| &class.service).collect()
     }
 
     /// Gives up the counts, and keeps their memory for what is made of them.
     pub(crate) fn into_memory(self) -> Reservation {
         self.memory
     }
+}
+
+/// Whether the classes of a piece name their environments. Those of an earlier version do not.
+fn names_environments(piece: &SummarizedPiece, guard: &QueryGuard) -> Result<bool, Stop> {
+    let Some(table) = piece.table_of_all_environments(Table::Requests.number(), guard)? else { return Ok(false) };
+    Ok(Classes::first_of(&table.bytes).is_some_and(|class| class.environment.is_some()))
 }
 
 /// The extra memory of a class or a link when it is shown, as JSON and as text. Span names that contain an id make as many classes
@@ -260,6 +271,16 @@ impl Counts {
     /// The classes that the counts refer to.
     pub(crate) fn classes(&self) -> &Classes {
         &self.classifier.classes
+    }
+
+    /// Forgets what summaries have counted in other environments.
+    fn keep_environment(&mut self, environment: Option<&Environment>) {
+        if environment.is_some() {
+            let is_kept = |class: u32| self.classifier.classes[class].is_in(environment);
+            self.totals.retain(is_kept);
+            self.courses.retain(is_kept);
+            self.calls.retain(is_kept);
+        }
     }
 
     fn absorb(&mut self, other: Counts) {
@@ -342,9 +363,15 @@ impl Senders {
     }
 }
 
-/// Calls `each` with the streams of the batches and parts that have records in a range. Some come more than once.
+/// Calls `each` with the streams of the batches and parts that have records in a range, in the snapshot's environment. Some
+/// come more than once.
 pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard, each: &mut dyn FnMut(&Arc<Stream>)) {
     let mut seen = HashSet::new();
+    let each = &mut |stream: &Arc<Stream>| {
+        if snapshot.environment().is_none_or(|environment| environment.has(stream)) {
+            each(stream);
+        }
+    };
     for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
         batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
     }

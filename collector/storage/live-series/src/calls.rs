@@ -13,7 +13,7 @@
 use crate::counted::Timing;
 use crate::limits::{CALL_WAIT, MESSAGE_WAIT, WAITING_CALLS_MAX};
 use basics::{TextHash, Timestamp};
-use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames};
+use model::{Environment, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames};
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -29,6 +29,8 @@ pub(crate) struct Service {
     /// Its label among the services that were known when the stream arrived.
     pub(crate) label: Arc<str>,
     pub(crate) proxy: Option<ProxyRole>,
+    /// Empty without one.
+    pub(crate) environment: Arc<str>,
     /// Of the above, without the role.
     pub(crate) hash: u64,
 }
@@ -37,7 +39,15 @@ impl Service {
     pub(crate) fn new(id: ServiceId, label: Arc<str>, proxy: Option<ProxyRole>, seed: u64) -> Service {
         let texts = [&*label, &id.namespace, &id.k8s_namespace];
         let hash = texts.into_iter().fold(seed, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
-        Service { id, label, proxy, hash }
+        Service { id, label, proxy, environment: Arc::default(), hash }
+    }
+
+    /// The same service in the environment of a stream.
+    pub(crate) fn in_environment(self, environment: &str) -> Service {
+        match environment {
+            Environment::NONE => self,
+            name => Service { environment: name.into(), hash: xxh3_64_with_seed(name.as_bytes(), self.hash), ..self },
+        }
     }
 }
 
@@ -84,35 +94,39 @@ pub(crate) struct Edge {
     pub(crate) server: Arc<str>,
     /// `None` between two services that both send spans.
     pub(crate) connection: Option<&'static str>,
+    /// That of the client, or else of the server; empty without one.
+    pub(crate) environment: Arc<str>,
 }
 
 impl Edge {
     /// `None` for calls within a service, and for those to an unknown callee.
     pub(crate) fn of(call: &Side, callee: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
+        let named = callee.filter(|_| call.service.environment.is_empty()).unwrap_or(call);
+        let environment = named.service.environment.clone();
         if let Some(callee) = callee {
             let connection = callee.is_message.then_some("messaging_system");
             let server = callee.service.label.clone();
-            return (!call.service.id.may_be(&callee.service.id)).then_some(Edge { client, server, connection });
+            return (!call.service.id.may_be(&callee.service.id)).then_some(Edge { client, server, connection, environment });
         }
         let peer = call.peer.as_ref()?;
         if peer.kind == PeerKind::External
             && let Some(server) = names.at_address(&peer.name, &call.service.id)
         {
-            return (*server != *client).then(|| Edge { client, server: server.into(), connection: None });
+            return (*server != *client).then(|| Edge { client, server: server.into(), connection: None, environment });
         }
         let connection = match peer.kind {
             PeerKind::Database | PeerKind::Cache => "database",
             PeerKind::Queue => "messaging_system",
             PeerKind::External => "virtual_node",
         };
-        Some(Edge { client, server: (&*peer.name).into(), connection: Some(connection) })
+        Some(Edge { client, server: (&*peer.name).into(), connection: Some(connection), environment })
     }
 
     /// From the queue that a consumer names to that consumer.
     pub(crate) fn from_queue(consumer: &Side) -> Option<Edge> {
         let (client, server) = ((&*consumer.peer.as_ref()?.name).into(), consumer.service.label.clone());
-        Some(Edge { client, server, connection: Some("messaging_system") })
+        Some(Edge { client, server, connection: Some("messaging_system"), environment: consumer.service.environment.clone() })
     }
 }
 

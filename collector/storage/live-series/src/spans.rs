@@ -17,7 +17,7 @@ use crate::limits::{ADDRESSES_MAX, COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUC
 use crate::numbers;
 use crate::table::{FamilyKind, Table};
 use basics::{TextHash, Timestamp};
-use model::{
+use model::{ENVIRONMENT_LABELS, 
     DecodedRecords, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind, SpanStatus, Stream,
 };
 use reader::SpanReader;
@@ -204,7 +204,8 @@ impl Table {
         let ids: Vec<ServiceId> = batch.streams.iter().map(|stream| self.counted.learn(stream)).collect();
         let service_of = |(id, stream): (ServiceId, &Stream)| {
             let label = cut(&self.counted.names.label(&id), LABEL_BYTES_MAX).into();
-            Arc::new(Service::new(id, label, stream.proxy(), self.seed))
+            let service = Service::new(id, label, stream.proxy(), self.seed);
+            Arc::new(service.in_environment(cut(stream.environment(), LABEL_BYTES_MAX)))
         };
         let services: Vec<Arc<Service>> = ids.into_iter().zip(&batch.streams).map(service_of).collect();
         let spans = &SpanReader::of(batch, &services);
@@ -444,6 +445,7 @@ impl Table {
             SpanStatus::Unset => "STATUS_CODE_UNSET",
         };
         let labels = [
+            (ENVIRONMENT_LABELS[0], &*service.environment),
             ("is_request", if is_request { "" } else { "false" }),
             ("k8s_namespace_name", &*service.id.k8s_namespace),
             ("service", &service.label),
@@ -494,7 +496,7 @@ impl Table {
             return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
         }
         if let Some(count) =
-            self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, callee_span)
+            self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), environment: Arc::default(), ..rest }, measured, callee_span)
         {
             self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
         }
@@ -512,7 +514,7 @@ impl Table {
             Some(places) => places,
             None => {
                 let connection = edge.connection.unwrap_or("");
-                let labels = [("client", &*edge.client), ("connection_type", connection), ("server", &*edge.server)];
+                let labels = [("client", &*edge.client), ("connection_type", connection), (ENVIRONMENT_LABELS[0], &edge.environment), ("server", &*edge.server)];
                 let slots = self.counted_series(OF_EDGE, &labels, tier, measured.received)?;
                 let carry = Carry::of_hash(self.counted.edges.hasher().hash_one(edge));
                 self.counted.edges.entry(edge.clone()).or_insert(Places { slots, carry })

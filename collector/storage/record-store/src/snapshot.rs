@@ -7,7 +7,7 @@ use crate::assemble::first_sequence_of;
 use basics::Timestamp;
 use engine::manifest::PartEntry;
 use engine::{Batch, HiddenSequences, LivePart, Peer};
-use model::{CollectorId, Signal};
+use model::{CollectorId, Environment, Signal};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,6 +27,7 @@ pub struct Snapshot {
     pub(crate) collectors: Arc<[CollectorView]>,
     pub(crate) quarantined: Arc<[(CollectorId, Arc<PartEntry>)]>,
     pub(crate) is_replaying: bool,
+    pub(crate) environment: Option<Environment>,
 }
 
 /// What a snapshot knows about one collector.
@@ -57,6 +58,16 @@ impl Snapshot {
     pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
         let (batches, parts) = (batches.into(), parts.into());
         Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, ..self.clone() }
+    }
+
+    /// The same snapshot for queries about one environment, or about all. Its batches and parts still hold all records.
+    pub fn in_environment(&self, environment: Option<&Environment>) -> Snapshot {
+        Snapshot { environment: environment.cloned(), ..self.clone() }
+    }
+
+    /// The environment to which scans limit their matches.
+    pub fn environment(&self) -> Option<&Environment> {
+        self.environment.as_ref()
     }
 
     /// The same snapshot with only some of its parts.

@@ -239,6 +239,7 @@ impl RecordStore {
             is_replaying: collectors[0].is_catching_up,
             collectors: collectors.into(),
             quarantined: quarantined.into(),
+            environment: None,
         }
     }
 

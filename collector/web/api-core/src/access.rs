@@ -1,20 +1,35 @@
-//! The caller of a request, and the scopes that it has.
+//! The caller of a request, the scopes that it has, and the environment that it asks about.
 
+use api_types::environments::ENVIRONMENT_HEADER;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use basics::{ErrorClass, TenantName};
+use model::Environment;
+use percent_encoding::percent_decode;
 use service::ApiError;
 use service::telemetry::AUDIT_TARGET;
 use service::{Caller, Scope};
 use std::net::SocketAddr;
 
 /// The caller of a request. A request without one is refused.
-pub struct Access(Caller);
+pub struct Access(Caller, Option<Environment>);
 
 impl Access {
     /// Wraps an authenticated caller.
     pub fn of(caller: Caller) -> Access {
-        Access(caller)
+        Access(caller, None)
+    }
+
+    /// The environment that the request is limited to.
+    pub fn environment(&self) -> Option<&Environment> {
+        self.1.as_ref()
+    }
+
+    /// Fails for a request that is limited to an environment. A delete would ignore that limit.
+    pub fn require_all_environments(&self) -> Result<(), ApiError> {
+        let message = "a delete cannot be limited to an environment this way; put a condition on \
+                       deployment.environment.name into its query instead";
+        self.1.as_ref().map_or(Ok(()), |_| Err(ApiError::new(ErrorClass::Invalid, message)))
     }
 
     /// The authenticated caller.
@@ -77,6 +92,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Access {
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Access, ApiError> {
         let caller = parts.extensions.get::<Caller>().cloned();
-        caller.map(Access).ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "authentication is required"))
+        let caller = caller.ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "authentication is required"))?;
+        let name = parts.headers.get(ENVIRONMENT_HEADER).filter(|name| !name.is_empty());
+        Ok(Access(caller, name.map(|name| Environment(percent_decode(name.as_bytes()).decode_utf8_lossy().into()))))
     }
 }

@@ -138,8 +138,8 @@ impl QueryState {
         PendingQuery { key, work }: PendingQuery,
     ) -> Result<BufferedResponse, ApiError> {
         access.require(Scope::Query)?;
-        let key = format!("{} {key}", self.store.signal().name());
-        let (state, tenant) = (self.clone(), access.tenant().clone());
+        let key = format!("{} {:?} {key}", self.store.signal().name(), access.environment());
+        let (state, tenant) = (self.limited_to(access.environment()), access.tenant().clone());
         let received = state.clock.monotonic();
         let run = move |guard: &QueryGuard| {
             let text_memory = state.pool.text_memory(&tenant);
@@ -185,9 +185,9 @@ impl<'g> QueryContext<'g> {
         self.lacks.borrow().clone()
     }
 
-    /// Reads the spans of a trace, with a warning if another collector may have more.
+    /// Reads the spans of a trace in all environments, with a warning if another collector may have more.
     pub fn trace(&self, snapshot: &Snapshot, id: TraceId) -> Result<TraceResult, ApiError> {
-        let mut trace = executor::trace(snapshot, id, TRACE_SPANS_MAX, self.guard)?;
+        let mut trace = executor::trace(&snapshot.in_environment(None), id, TRACE_SPANS_MAX, self.guard)?;
         trace.warning = self.lacks().near(&trace.records).text();
         Ok(trace)
     }
@@ -214,9 +214,9 @@ impl<'g> QueryContext<'g> {
         hold_regexes(&self.regexes, bytes)
     }
 
-    /// The caller's records.
+    /// The caller's records, in the environment of the request.
     pub fn snapshot(&self) -> Snapshot {
-        self.state.store.snapshot_of(self.tenant)
+        self.state.store.snapshot_of(self.tenant).in_environment(self.state.environment.as_ref())
     }
 
     /// The time since the query was received.

@@ -8,12 +8,12 @@ use crate::limits::{
 use crate::params::present;
 use crate::peers::{PeerDelete, Peers};
 use crate::response::BufferedResponse;
-use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
+use basics::{Clock, ErrorClass, MemoryBudget, TenantId, TenantName};
 use live_series::LiveSeries;
 use metric_store::MetricStore;
-use model::{Present, Signal};
+use model::{Environment, Present, Signal};
 use pipeline::Ingest;
-use record_store::{MissingData, Peer, RecordStore, RetentionSettings};
+use record_store::{MissingData, Peer, RecordStore, RetentionSettings, Snapshot};
 use scheduler::{QueryPool, QuerySettings, Slots};
 use service::ApiError;
 use service::Shutdown;
@@ -51,6 +51,8 @@ pub struct QueryState {
     pub store: Arc<RecordStore>,
     /// The ingestion of that signal.
     pub ingest: Arc<Ingest>,
+    /// The environment that the request is limited to; see [`QueryState::limited_to`].
+    pub environment: Option<Environment>,
     /// Log records.
     pub logs: SignalStore,
     /// Spans.
@@ -86,6 +88,7 @@ impl QueryState {
         QueryState {
             store: logs.store.clone(),
             ingest: logs.ingest.clone(),
+            environment: None,
             logs,
             spans,
             metrics,
@@ -107,6 +110,16 @@ impl QueryState {
             Signal::Spans => self.spans.clone(),
         };
         QueryState { store, ingest, ..self.clone() }
+    }
+
+    /// Returns the state for a request about one environment, or about all.
+    pub fn limited_to(&self, environment: Option<&Environment>) -> QueryState {
+        QueryState { environment: environment.cloned(), ..self.clone() }
+    }
+
+    /// The log records and the spans of a tenant, in the environment of the request.
+    pub fn snapshots(&self, tenant: Option<TenantId>) -> [Snapshot; 2] {
+        [&self.logs, &self.spans].map(|of| of.store.snapshot_of(tenant).in_environment(self.environment.as_ref()))
     }
 
     /// The context in which a query is parsed; `zone` as the caller wrote it.

@@ -197,13 +197,13 @@ impl Follower {
     async fn poll(&self) -> TailPoll {
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
         let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after.clone());
-        let pool = &self.state.pool;
+        let (pool, environment) = (&self.state.pool, self.access.environment().cloned());
         let (protocol, memory) = (self.protocol.clone(), pool.text_memory(&self.slot.tenant));
         let (regex_bytes, arrivals) = (self.regex_bytes, CursorCodec::of(&self.state));
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
-            let snapshot = store.snapshot_of(tenant);
+            let snapshot = store.snapshot_of(tenant).in_environment(environment.as_ref());
             if snapshot.is_replaying() || store.is_replaying() {
                 return Ok(TailPoll::Replaying);
             }

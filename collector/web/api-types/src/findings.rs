@@ -35,6 +35,9 @@ pub struct Incident {
     pub id: String,
     /// The suspect.
     pub service: String,
+    /// Present when some service runs in several environments, which are then examined apart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<Box<str>>,
     /// Receivers are notified from `warning` upwards.
     #[schemars(extend("enum" = ["info", "warning", "critical"]))]
     pub severity: String,

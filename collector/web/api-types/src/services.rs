@@ -99,7 +99,8 @@ pub struct GraphEdge<'a> {
 pub struct RequestFigures {
     pub requests: u64,
     pub errors: u64,
-    pub rate_per_s: f64,
+    /// Over the part of the range since the oldest stored span; null while that is under ten seconds.
+    pub rate_per_s: Option<f64>,
     /// Percentiles are accurate to half a per cent, and null without requests.
     pub p50_nano: Option<i64>,
     pub p95_nano: Option<i64>,

@@ -127,7 +127,7 @@ pub(crate) fn answer(
     }
     ctx.is_about(range);
     let request = FindingsRequest { range, limit };
-    let [logs, spans] = [&state.logs, &state.spans].map(|of| of.store.snapshot_of(ctx.tenant));
+    let [logs, spans] = state.snapshots(ctx.tenant);
     let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
     let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
     let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::of(&logs, &spans) };
@@ -148,6 +148,7 @@ fn incident(incident: &insights::Incident, tracked: &[TrackedIncident]) -> Incid
     Incident {
         id: incident.id.clone(),
         service: incident.service.to_string(),
+        environment: incident.environment.as_ref().map(|environment| environment.0.clone()),
         severity: incident.severity.name().to_owned(),
         title: incident.title.clone(),
         finding: incident.finding.clone(),

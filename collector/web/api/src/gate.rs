@@ -12,8 +12,8 @@ use api_core::state::Routes;
 use api_core::time_param;
 use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
-use insights::{ChangeKind, Doubt, Effect, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
-use model::{Present, Signal};
+use insights::{Environments, ChangeKind, Doubt, Effect, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
+use model::{Environment, TimeRange, Present, Signal};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -21,12 +21,17 @@ use service::json::Time;
 use service::openapi::Operation;
 use std::time::Duration;
 
+/// The environments of a service are those that it has sent from in this time before the deployment, and since.
+const ENVIRONMENTS_LOOKBACK: Duration = Duration::from_secs(3_600);
+
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct GateParams {
     /// The service; `checkout.prod` where several namespaces have that name.
     #[schemars(with = "String")]
     service: Option<String>,
+    /// The deployment environment. Required if the service runs in several, unless the header names one.
+    environment: Option<String>,
     /// The new version. Without it, `since` divides new from old; without both, the newest version is judged if an older one
     /// runs beside it.
     version: Option<String>,
@@ -83,7 +88,11 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
     if request.length.is_some_and(|length| length <= request.warm_up.unwrap_or_default()) {
         return Err(ApiError::parameter("for", "`for` must be longer than the warm-up"));
     }
-    let mut response = with_sources(ctx, |sources| insights::gate(sources, &request))?;
+    let named = name_of("environment", params.environment.as_deref())?.map(Environment);
+    let [logs, spans] = ctx.state.limited_to(named.as_ref().or(ctx.state.environment.as_ref())).snapshots(ctx.tenant);
+    let sources = Sources { logs: &logs, spans: &spans, guard: ctx.guard };
+    require_one_environment(sources, &request)?;
+    let mut response = insights::gate(sources, &request)?;
     let compared_end =
         response.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
     ctx.is_about_times_until(compared_end.unwrap_or(request.at));
@@ -93,8 +102,20 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
     Ok((request, response))
 }
 
+/// A version may be healthy in staging and fail in production, so the gate never judges both together.
+fn require_one_environment(sources: Sources<'_>, request: &GateRequest) -> Result<(), ApiError> {
+    let start = request.since.unwrap_or(request.at).saturating_sub(ENVIRONMENTS_LOOKBACK);
+    let known = Environments::of([sources.logs, sources.spans], TimeRange { start, end: request.at }, sources.guard);
+    let names: Vec<&str> = known.of_service(&request.service).map(|environment| &*environment.0).collect();
+    if sources.spans.environment().is_some() || names.len() < 2 {
+        return Ok(());
+    }
+    let message = format!("{} runs in several environments; choose one of {}", request.service, names.join(", "));
+    Err(ApiError::parameter("environment", message))
+}
+
 fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {
-    let [logs, spans] = [&ctx.state.logs, &ctx.state.spans].map(|of| of.store.snapshot_of(ctx.tenant));
+    let [logs, spans] = ctx.state.snapshots(ctx.tenant);
     work(Sources { logs: &logs, spans: &spans, guard: ctx.guard })
 }
 

@@ -10,6 +10,8 @@ mod alerting;
 mod backup;
 mod bridges;
 mod collectors;
+mod environments;
+mod exceptions;
 mod federation;
 mod findings;
 mod gate;
@@ -22,6 +24,7 @@ mod records;
 mod routes;
 mod saved_views;
 mod services;
+mod statements;
 mod traces;
 
 pub use adopt::{AdoptedCollector, Adopter, AdoptionOutcome};

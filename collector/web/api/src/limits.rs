@@ -100,3 +100,9 @@ pub(crate) const DIFF_STEPS_MAX: usize = 5_000;
 
 /// A delete waits this long before it searches, so that it finds what other collectors have just acknowledged.
 pub(crate) const PEER_ARRIVAL_WAIT: Duration = Duration::from_secs(1);
+
+/// Groups of exceptions, or statements, in a response: by default, and at most.
+pub(crate) const GROUPS_DEFAULT: usize = 100;
+pub(crate) const GROUPS_MAX: usize = 500;
+/// Most buckets in the trend of a group of exceptions.
+pub(crate) const TREND_BUCKETS: u32 = 30;

@@ -9,8 +9,8 @@ use crate::collectors::{self, BucketCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
-    alerting, backup, bridges, federation, findings, gate, incidents, ingestion, journey, records, saved_views,
-    services, traces,
+    alerting, backup, bridges, environments, exceptions, federation, findings, gate, incidents, ingestion, journey, records, saved_views,
+    services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
@@ -164,7 +164,8 @@ pub fn document(operations: &[Operation]) -> Value {
     let document = Document {
         title: "Outrigger collector",
         description: "Searches logs, traces and metrics, and reports on their ingestion. A caller sees the tenant of its token, \
-                      or the tenant `default` without a token.",
+                      or the tenant `default` without a token. The header `X-Outrigger-Environment` limits a query to one \
+                      deployment environment.",
         error_description: "The error, its location, and a suggestion if there is one.",
     };
     document.generate::<ErrorBody>(operations)
@@ -179,6 +180,9 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
     journey::declare(&mut of_spans);
     services::declare(&mut of_spans);
     federation::declare(&mut general);
+    environments::declare(&mut general);
+    exceptions::declare(&mut general);
+    statements::declare(&mut of_spans);
     gate::declare(&mut general);
     alerting::backtest::declare(&mut general);
     alerting::overview::declare_curves(&mut general);

@@ -43,6 +43,8 @@ struct ServiceSeriesParams {
     service: Option<String>,
 }
 
+/// A rate is unknown in a shorter time: exporters send their spans every five seconds.
+const RATE_SECONDS_MIN: f64 = 10.0;
 /// Most buckets of each service.
 const SERIES_BUCKETS_MAX: u32 = 1_500;
 
@@ -87,8 +89,9 @@ pub(crate) fn declare(routes: &mut Routes) {
 fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let response = insights::services(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
+    let known = insights::time_with_data(&ctx.snapshot(), range);
     ctx.json(&Services {
-        services: response.groups.iter().map(|group| service_figures(group, range)).collect(),
+        services: response.groups.iter().map(|group| service_figures(group, known)).collect(),
         range: range_of(range),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
@@ -138,12 +141,13 @@ fn operations(
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let request = ServicesRequest { filter, range };
     let response = insights::operations(&ctx.snapshot(), &service, &request, ctx.guard)?;
+    let known = insights::time_with_data(&ctx.snapshot(), range);
     let operations = response.groups.iter().filter_map(|group| {
         let operation = group.operation.as_ref()?;
         Some(OperationFigures {
             name: Cow::Borrowed(&operation.name),
             kind: operation.kind.name().into(),
-            figures: service_figures(group, range),
+            figures: service_figures(group, known),
         })
     });
     ctx.json(&Operations {
@@ -156,15 +160,16 @@ fn operations(
 fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let graph = insights::service_graph(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
+    let known = insights::time_with_data(&ctx.snapshot(), range);
     let nodes = graph.nodes.iter().map(|node| GraphNode {
         name: Cow::Borrowed(&node.name),
         kind: NodeKindName(node.kind.name().into()),
-        requests: request_figures(&node.figures, node.proxy.as_ref(), range),
+        requests: request_figures(&node.figures, node.proxy.as_ref(), known),
     });
     let edges = graph.edges.iter().map(|edge| GraphEdge {
         from: Cow::Borrowed(&edge.from),
         to: Cow::Borrowed(&edge.to),
-        requests: request_figures(&edge.figures, edge.proxy.as_ref(), range),
+        requests: request_figures(&edge.figures, edge.proxy.as_ref(), known),
     });
     ctx.json(&ServiceGraph {
         nodes: nodes.collect(),
@@ -174,8 +179,8 @@ fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedRespo
     })
 }
 
-fn service_figures(group: &GroupFigures, range: TimeRange) -> ServiceFigures<'_> {
-    let requests = request_figures(&group.figures, group.proxy.as_ref(), range);
+fn service_figures(group: &GroupFigures, known: TimeRange) -> ServiceFigures<'_> {
+    let requests = request_figures(&group.figures, group.proxy.as_ref(), known);
     ServiceFigures {
         service: Cow::Borrowed(&group.service),
         spans: group.spans,
@@ -184,11 +189,12 @@ fn service_figures(group: &GroupFigures, range: TimeRange) -> ServiceFigures<'_>
     }
 }
 
-fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, range: TimeRange) -> RequestFigures {
+/// `known` is the time that has data.
+fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, known: TimeRange) -> RequestFigures {
     let Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *figures;
-    let seconds = range.end.since(range.start).as_secs_f64();
+    let seconds = known.end.since(known.start).as_secs_f64();
     // Counts of spans are far below 2^53.
-    let rate_per_s = if seconds > 0.0 { requests as f64 / seconds } else { 0.0 };
+    let rate_per_s = (seconds >= RATE_SECONDS_MIN).then(|| requests as f64 / seconds);
     let proxy = proxy.map(|proxy| ProxyLayer {
         requests: proxy.requests,
         retries: proxy.retries,

@@ -42,6 +42,7 @@ pub(crate) fn upgraded(mut found: Findings) -> Findings {
             id: id.clone(),
             finding: id.clone(),
             service: service.clone(),
+            environment: None,
             severity,
             title,
             since,

@@ -150,7 +150,7 @@ impl OidcConfig {
 
     /// The address that the provider sends people back to.
     pub fn redirect_uri(&self) -> String {
-        format!("{}{CALLBACK_PATH}", self.public_origin())
+        format!("{}{}{CALLBACK_PATH}", self.public_origin(), self.base_path())
     }
 
     /// The host name of the public URL.
@@ -158,9 +158,15 @@ impl OidcConfig {
         web_url(&self.public_url)?.host().map(str::to_owned)
     }
 
+    /// The path of the public URL, without a slash at its end. A reverse proxy removes it from each request.
+    pub fn base_path(&self) -> String {
+        web_url(&self.public_url).map_or_else(String::new, |url| url.path().trim_end_matches('/').to_owned())
+    }
+
     /// The public URL as browsers write it in `Origin`.
     pub fn public_origin(&self) -> String {
-        let url = self.public_url.trim_end_matches('/').to_ascii_lowercase();
+        let url = self.public_url.trim_end_matches('/');
+        let url = url.strip_suffix(&self.base_path()).unwrap_or(url).to_ascii_lowercase();
         let default_port = if url.starts_with("https://") { ":443" } else { ":80" };
         url.strip_suffix(default_port).unwrap_or(&url).to_owned()
     }
@@ -194,8 +200,9 @@ impl OidcConfig {
                 Err(error) => refuse("client_secret_file", format!("cannot read {}: {error}", path.display()), allowed),
             }
         }
-        if web_url(&self.public_url).is_none_or(|uri| uri.path() != "/" || uri.query().is_some()) {
-            let allowed = "the public URL of the web UI, without a path, such as https://outrigger.example";
+        if web_url(&self.public_url).is_none_or(|uri| uri.query().is_some() || !is_base_path(uri.path())) {
+            let allowed = "the public URL of the collector without /ui, such as https://outrigger.example or \
+                           https://tools.example/outrigger";
             refuse("public_url", invalid(&self.public_url), allowed);
         }
     }
@@ -253,6 +260,11 @@ impl OidcConfig {
             }
         }
     }
+}
+
+fn is_base_path(path: &str) -> bool {
+    let is_plain = path.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-_".contains(&byte));
+    is_plain && !path.contains("//") && !path.trim_end_matches('/').ends_with("/ui")
 }
 
 /// Parses an `http://` or `https://` URL without a user or a fragment.

@@ -154,7 +154,7 @@ impl SignIn {
         let origin = provider.config.public_origin();
         // The provider sends people back to the public URL, where a cookie set under another name would be missing.
         if request.headers.get(ORIGIN).is_none_or(|own| own != origin.as_str()) {
-            return Ok(json_response(&LoginPage { url: format!("{origin}{return_to}") }));
+            return Ok(json_response(&LoginPage { url: format!("{origin}{}{return_to}", provider.config.base_path()) }));
         }
         let login = BrowserKey::random();
         let url = provider.login_url(&login, params.other_account.then_some("login")).await;
@@ -181,6 +181,7 @@ impl SignIn {
             jar.set(Cookie::Failure, &URL_SAFE_NO_PAD.encode(json!(failure).to_string()), FAILURE_TIME)
         });
         let return_to = inside_page(login.as_ref().map_or(PAGE, |(_, return_to)| return_to));
+        let return_to = provider.config.base_path() + return_to;
         let mut response = empty_response(StatusCode::SEE_OTHER);
         response.headers_mut().insert(LOCATION, return_to.parse().expect("an address inside the page is ASCII"));
         response.headers_mut().insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));

@@ -11,20 +11,24 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Name and content of each file, by name.
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
-static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let file = |&(name, bytes): &(&'static str, &'static [u8])| File {
-        name,
-        bytes,
-        packed: OnceLock::new(),
-        tag: tag_of(bytes),
-    };
-    EMBEDDED.iter().map(file).collect()
+/// The web UI has no path with more slashes after `/ui/`, unless a proxy has decoded those of a name.
+const DEPTH_MAX: usize = 8;
+
+static FILES: LazyLock<Vec<File>> =
+    LazyLock::new(|| EMBEDDED.iter().map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect());
+
+/// `index.html` for each depth of its path, with the relative addresses of its scripts adapted.
+static PAGES: LazyLock<Vec<File>> = LazyLock::new(|| {
+    let Some(page) = find("index.html") else { return Vec::new() };
+    let text = String::from_utf8_lossy(&page.bytes);
+    let at_depth = |depth| File::new(page.name, text.replace("=\"./", &format!("=\"./{}", "../".repeat(depth))).into());
+    (0..=DEPTH_MAX).map(at_depth).collect()
 });
 
 /// One file of the web UI.
 pub(crate) struct File {
     pub(crate) name: &'static str,
-    pub(crate) bytes: &'static [u8],
+    pub(crate) bytes: Bytes,
     packed: OnceLock<Bytes>,
     tag: HeaderValue,
 }
@@ -34,10 +38,19 @@ pub(crate) fn find(name: &str) -> Option<&'static File> {
     FILES.iter().find(|file| file.name == name)
 }
 
+/// The web UI itself, for a path that is this many folders below `/ui/`.
+pub(crate) fn page(depth: usize) -> Option<&'static File> {
+    PAGES.get(depth)
+}
+
 impl File {
+    fn new(name: &'static str, bytes: Bytes) -> File {
+        File { name, tag: tag_of(&bytes), bytes, packed: OnceLock::new() }
+    }
+
     /// The content in gzip, compressed on first use.
     pub(crate) fn packed(&self) -> Bytes {
-        self.packed.get_or_init(|| gzip(self.bytes)).clone()
+        self.packed.get_or_init(|| gzip(&self.bytes)).clone()
     }
 
     /// Changes with the content.

@@ -5,6 +5,7 @@
 //!
 //! Always true:
 //! - a path below `/ui/` that names no file returns the web UI itself, so that every URL in it can be opened and shared;
+//! - all addresses in responses are relative, so a reverse proxy may serve the web UI below any path;
 //! - browsers revalidate each file and get 304 while it is unchanged, so a new version never mixes with an old one;
 //! - no HTML file holds an inline script, since the content security policy set by `service` forbids it.
 //!
@@ -25,6 +26,8 @@ use service::{ResponseBody, full};
 
 /// The path of the web UI.
 const BASE: &str = "/ui/";
+/// The same, as a relative address in a response to `/`, `/ui` or `/graph`.
+const FROM_ROOT: &str = "ui/";
 
 /// The body of the redirect from `/`, for users without a browser.
 const ELSEWHERE: &str = "The web UI is at /ui/ and the API at /api/v1/openapi.json.\n";
@@ -52,8 +55,8 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
         None if name.contains('.') && !has_subject(name) => {
             plain(StatusCode::NOT_FOUND, "file not found; reload the page\n")
         }
-        None => files::find("index.html").map_or_else(
-            || plain(StatusCode::NOT_FOUND, "this binary was built without the web UI\n"),
+        None => files::page(name.matches('/').count()).map_or_else(
+            || plain(StatusCode::NOT_FOUND, "this page does not exist, or the binary was built without the web UI\n"),
             |page| send(page, &request.headers),
         ),
     })
@@ -68,7 +71,7 @@ fn has_subject(path: &str) -> bool {
 fn lead_to_chart(parameters: &str) -> Response<ResponseBody> {
     let query = parameters.split('&').find_map(|parameter| parameter.strip_prefix("g0.expr=")).unwrap_or_default();
     let mut response = lead_to_page();
-    if let Ok(chart) = format!("{BASE}metrics?q={query}").parse() {
+    if let Ok(chart) = format!("{FROM_ROOT}metrics?q={query}").parse() {
         response.headers_mut().insert(LOCATION, chart);
     }
     response
@@ -76,7 +79,7 @@ fn lead_to_chart(parameters: &str) -> Response<ResponseBody> {
 
 fn lead_to_page() -> Response<ResponseBody> {
     let mut response = plain(StatusCode::TEMPORARY_REDIRECT, ELSEWHERE);
-    response.headers_mut().insert(LOCATION, HeaderValue::from_static(BASE));
+    response.headers_mut().insert(LOCATION, HeaderValue::from_static(FROM_ROOT));
     response
 }
 
@@ -86,7 +89,7 @@ fn send(file: &'static File, request: &HeaderMap) -> Response<ResponseBody> {
     let mut response = Response::new(match (is_known, takes_gzip) {
         (true, _) => full(Vec::new()),
         (false, true) => full(file.packed()),
-        (false, false) => full(file.bytes),
+        (false, false) => full(file.bytes.clone()),
     });
     if is_known {
         *response.status_mut() = StatusCode::NOT_MODIFIED;

@@ -33,6 +33,8 @@ const SLOW_SHARE_MIN: u64 = 50;
 /// A percentile must stay beyond the gate's margin for this long; twice as long if it grew by less than [`FELT_NANOS`].
 const MARGIN_LASTS: Duration = Duration::from_secs(60);
 const FELT_NANOS: i64 = 50_000_000;
+/// A delay that has lasted only this long is followed too. It is a fault if its traces show the reason: a call that is repeated.
+const REPEATS_LAST: Duration = Duration::from_secs(30);
 /// Percentiles are interpolated within steps, which may hide this part of their growth.
 const INTERPOLATION_ERROR: f64 = 0.03;
 
@@ -54,6 +56,8 @@ pub(super) struct Candidate {
     pub(super) examples: Vec<Example>,
     /// It is too small to be a fault of the whole operation.
     pub(super) is_faint: bool,
+    /// It is too short to be told from noise by its durations alone.
+    pub(super) is_brief: bool,
 }
 
 /// The clearest candidates, then the clearest faint ones. `is_wanted` selects operations.
@@ -98,6 +102,7 @@ impl Search<'_> {
             trouble,
             examples,
             is_faint: false,
+            is_brief: false,
         })
     }
 
@@ -143,7 +148,7 @@ impl Search<'_> {
                 }
             }
             examples.truncate(EXAMPLES_MAX);
-            let candidate = Candidate { operations, episode, trouble: Trouble::Failure, examples, is_faint: false };
+            let candidate = Candidate { operations, episode, trouble: Trouble::Failure, examples, is_faint: false, is_brief: false };
             self.found.extend(Some(candidate).filter(|candidate| !candidate.operations.is_empty()));
         }
     }
@@ -169,10 +174,10 @@ impl Search<'_> {
         }
         if found.is_empty()
             && operation.kind != model::SpanKind::Internal
-            && let Some((slow, episode)) = self.at_margin(course, [p50, p90])
+            && let Some((slow, episode, is_brief)) = self.at_margin(course, [p50, p90])
         {
-            self.add(operation, course, episode, Trouble::Delay(slow));
-            found.push(episode);
+            self.add(operation, course, episode, Trouble::Delay(slow)).is_brief = is_brief;
+            found.extend((!is_brief).then_some(episode));
         }
         let (range_from, least) = (self.inquiry.range_from(), self.faint_min);
         let rises =
@@ -184,12 +189,13 @@ impl Search<'_> {
         }
     }
 
-    /// An episode in which the median or the 90th percentile is beyond the gate's margin, with the duration that shows it.
-    fn at_margin(&self, course: &Course, usual: [i64; 2]) -> Option<(i64, Episode)> {
+    /// An episode in which the median or the 90th percentile is beyond the gate's margin, with the duration that shows it,
+    /// and whether it is brief.
+    fn at_margin(&self, course: &Course, usual: [i64; 2]) -> Option<(i64, Episode, bool)> {
         let beyond =
             |usual: i64, factor: f64| (usual as f64 * factor).max(usual.saturating_add(SLOWER_NANOS_MIN) as f64);
-        let mut margins = usual.into_iter().zip(SLOWER_MARGINS).zip([50, 90]);
-        margins.find_map(|((usual, (share, factor)), percent)| {
+        let margins = usual.into_iter().zip(SLOWER_MARGINS).zip([50, 90]);
+        let found = margins.filter_map(|((usual, (share, factor)), percent)| {
             let slow = nanos_of_step(step_of(super::episodes::whole(beyond(usual, factor)).cast_signed()));
             let share_min = (2.0 * (1.0 - share)).min(0.5);
             let (episode, _) =
@@ -206,10 +212,12 @@ impl Search<'_> {
             let during = durings.into_iter().flatten().filter(|(_, spans)| *spans >= 20).map(|(nanos, _)| nanos).max();
             let during = during.or(durings[0].map(|(nanos, _)| nanos))?;
             let times = self.inquiry.times_of(episode);
-            let lasts = times.end.since(times.start) >= MARGIN_LASTS * if during - before < FELT_NANOS { 2 } else { 1 };
-            (lasts && during as f64 >= beyond(before, factor) * (1.0 - INTERPOLATION_ERROR))
-                .then_some((rounded_up(slow), episode))
-        })
+            let length = times.end.since(times.start);
+            let is_brief = length < MARGIN_LASTS * if during - before < FELT_NANOS { 2 } else { 1 };
+            (length >= REPEATS_LAST && during as f64 >= beyond(before, factor) * (1.0 - INTERPOLATION_ERROR))
+                .then_some((rounded_up(slow), episode, is_brief))
+        });
+        found.min_by_key(|(.., is_brief)| *is_brief)
     }
 }
 

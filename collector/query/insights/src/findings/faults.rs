@@ -12,7 +12,7 @@ use super::draft::{Draft, merged, with_common_ends, without_echoes};
 use super::episodes::{
     BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
 };
-use super::fault::{Called, Caller, Fault, FaultKind};
+use super::fault::{Called, Caller, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::operations::{Course, Example, Operation, rounded_up, spread};
 use super::origin::{self, Origin, passed_on_by, requests_above};
@@ -236,6 +236,7 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
     if bad.is_empty()
         && trouble != Trouble::Failure
         && candidate.examples.is_empty()
+        && !candidate.is_brief
         && candidate.operations[0].is_request()
     {
         return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft_of(&candidate.operations[0]) }];
@@ -256,6 +257,8 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
         |draft: &Draft| draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
     let most = drafts.iter().map(|(_, count)| *count).max().unwrap_or(0);
     drafts.retain(|(draft, count)| (count * 3 >= bad.len() && count * 2 > most) || is_refused(draft));
+    let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
+    drafts.retain(|(draft, _)| !candidate.is_brief || repeats(draft));
     let mut drafts: Vec<Draft> = drafts.into_iter().map(|(draft, _)| draft).collect();
     for draft in drafts.iter_mut().filter(|draft| draft.is_own) {
         // Few traces cannot show all the operations that fail together.

@@ -5,7 +5,7 @@
 //!
 //! Start at [`incidents`].
 
-use super::fault::{Fault, FaultKind};
+use super::fault::{DetailKind, Fault, FaultKind};
 use super::messages::NewPattern;
 use super::operations::Operation;
 use super::readings::FULL_SHARE;
@@ -29,6 +29,8 @@ pub struct Incident {
     pub id: String,
     /// The suspect.
     pub service: Box<str>,
+    /// Set when environments are examined apart.
+    pub environment: Option<model::Environment>,
     /// That of its worst finding.
     pub severity: Severity,
     /// The headline of its first finding.
@@ -102,7 +104,8 @@ impl From<Fault> for Found {
 }
 
 impl Found {
-    fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
+    /// A finding with its traces, each with a time at which it shows there.
+    pub(super) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
         let mut found = Found::from(finding);
         hits.for_each(|(trace, time)| {
             _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time)
@@ -140,6 +143,11 @@ impl Found {
             .filter(|(at, _)| sample.operation(*at).service == service)
             .map(|(at, time)| (sample.spans[at].trace(), time));
         Found::hitting(Finding::Pattern(Box::new(pattern)), hits)
+    }
+
+    /// Whether it shows in a sampled trace.
+    pub(super) fn hits_trace(&self, trace: u64) -> bool {
+        self.hits.contains_key(&trace)
     }
 
     /// Another finding that hits the same traces.
@@ -318,7 +326,14 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
     };
     let is_redundant = |one: &Found| match one.kind() {
         _ if !one.finding.incident().is_empty() => false,
-        Some(FaultKind::Missing) => is_explained(one, true),
+        Some(FaultKind::Missing) => {
+            // Work that fails or is slow logs other lines than it did.
+            let is_of_lines = one.fault().is_some_and(|fault| fault.detail_of(DetailKind::MissingLines).is_some());
+            let is_troubled = |other: &Found| {
+                matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay)) && other.finding.service() == one.finding.service()
+            };
+            is_explained(one, true) || (is_of_lines && group.iter().any(is_troubled))
+        }
         Some(FaultKind::Silence | FaultKind::Traffic) => {
             is_explained(one, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
         }
@@ -349,6 +364,7 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         until: findings.iter().map(Finding::until).collect::<Option<Vec<_>>>().and_then(|ends| ends.into_iter().max()),
         id,
         service,
+        environment: None,
         since,
         affects,
     };

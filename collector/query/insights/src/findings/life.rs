@@ -7,11 +7,13 @@
 //! Start at [`Watcher::advance`].
 
 use super::FindingsResult;
+use super::by_environment::unmarked_id;
 use super::fault::FaultKind;
 use super::incidents::{Finding, Incident, Severity};
 use super::stops::SILENCE_MIN;
 use super::tracked::TrackedIncident;
 use basics::Timestamp;
+use model::Environment;
 use std::time::Duration;
 
 /// Trouble that comes back within this time is the same incident.
@@ -31,7 +33,7 @@ const FINDINGS_MAX: usize = 8;
 #[derive(Debug, Default)]
 pub struct Watcher {
     /// The findings of incidents that are not open yet.
-    pending: Vec<Finding>,
+    pending: Vec<(Option<Environment>, Finding)>,
 }
 
 impl Watcher {
@@ -65,13 +67,14 @@ impl Watcher {
                 }
             }
             let is_urgent = findings.iter().any(|one| is_urgent(one) && !may_be_late(one, &all, now));
+            let mut seen = pending.iter().filter(|(environment, _)| *environment == incident.environment);
             let place = all.iter().position(|known| known.id == incident.id);
             if let Some(open) = place.map(|place| &mut all[place]).filter(|known| known.closed.is_none()) {
                 open.update(findings, now);
-            } else if is_urgent && findings.iter().any(|one| pending.iter().any(|seen| confirms(one, seen))) {
+            } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|one| confirms(one, seen))) {
                 open(&mut all, incident, findings, now);
             } else if is_urgent {
-                self.pending.extend(findings);
+                self.pending.extend(findings.into_iter().map(|one| (incident.environment.clone(), one)));
             }
         }
         all.retain(|known| known.closed.is_none_or(|closed| now.since(closed) < CLOSED_KEPT));
@@ -117,7 +120,7 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
     let has_come_back = |known: &TrackedIncident| {
         let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
         known.id == incident.id
-            || (is_recent && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
+            || (is_recent && known.environment == incident.environment && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
     };
     let earlier = all.iter().rposition(has_come_back).map(|place| all.remove(place));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
@@ -127,6 +130,7 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
     all.push(TrackedIncident {
         id,
         service,
+        environment: incident.environment.clone(),
         severity,
         opened: now,
         closed: None,
@@ -139,12 +143,12 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
 impl TrackedIncident {
     /// Takes the current state of its findings. One that the result lacks stays as it was.
     fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
-        let missing = self.findings.iter().filter(|old| findings.iter().all(|one| one.id() != old.id()));
+        let missing = self.findings.iter().filter(|old| findings.iter().all(|one| unmarked_id(one) != unmarked_id(old)));
         let missing: Vec<Finding> =
             missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
         // A value that sinks from alarming to notable has not recovered.
         let was_urgent = |one: &Finding| {
-            self.findings.iter().any(|old| old.id() == one.id() && old.until().is_none() && is_tracked(old))
+            self.findings.iter().any(|old| unmarked_id(old) == unmarked_id(one) && old.until().is_none() && is_tracked(old))
         };
         let goes_on =
             findings.iter().chain(&missing).any(|one| is_urgent(one) || (one.until().is_none() && was_urgent(one)));

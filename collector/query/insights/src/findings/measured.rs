@@ -58,7 +58,7 @@ pub(super) fn measure(
     mut over: TimeRange,
 ) -> Result<Option<Measured>, QueryError> {
     let has_own_query = fault.kind == FaultKind::Refusals || fault.detail_of(DetailKind::Exception).is_some();
-    let all = inquiry.parse(&fault.all_query, Signal::Spans).map(OperationTables::new);
+    let all = inquiry.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
     if has_own_query || !all.is_some_and(|tables| tables.can_answer()) {
         let near = TimeRange {
             start: during.start.saturating_sub(evidence.searched),
@@ -126,6 +126,12 @@ pub(super) fn count_matches(
 }
 
 impl Fault {
+    /// Its queries in the search language.
+    pub(super) fn record_queries(&mut self) -> impl Iterator<Item = &mut String> {
+        let detail = self.detail.as_mut().filter(|detail| detail.kind != DetailKind::Metric);
+        [&mut self.query, &mut self.all_query].into_iter().chain(detail.map(|detail| &mut detail.query))
+    }
+
     /// Its time within a range.
     pub(super) fn times(&self, range: TimeRange) -> TimeRange {
         let end = self.until.map_or(range.end, |last| Timestamp(last.0.saturating_add(1))).min(range.end);
@@ -196,7 +202,7 @@ impl Counting {
     ) -> Result<Option<[Side; 3]>, QueryError> {
         let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
         let (guard, empty) = (inquiry.guard, self.clone());
-        let (mut tables, mut classes) = (OperationTables::new(filter.clone()), Classes::default());
+        let (mut tables, mut classes) = (OperationTables::new(filter.clone(), spans), Classes::default());
         let accept = |piece: &SummarizedPiece| {
             let (times, shared) = (piece.times(), piece.times().intersect(self.during));
             let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;

@@ -23,7 +23,7 @@ pub(crate) fn equals(field: &str, value: &str) -> String {
 }
 
 /// `field:"text"`, which matches a part of the value.
-pub(super) fn phrase(field: &str, text: &str) -> String {
+pub(crate) fn phrase(field: &str, text: &str) -> String {
     format!("{field}:{}", quoted(text))
 }
 
@@ -52,13 +52,13 @@ pub(crate) fn of_shape(shape: &str) -> String {
 }
 
 /// The records whose field has all these texts.
-pub(super) fn of_texts(field: &str, texts: &[String]) -> String {
+pub(crate) fn of_texts(field: &str, texts: &[String]) -> String {
     let phrases: Vec<String> = texts.iter().map(|text| phrase(field, text)).collect();
     if phrases.is_empty() { format!("{field}:*") } else { phrases.join(" ") }
 }
 
 /// The texts between the variables of a shape that a query names.
-pub(super) fn texts_of(shape: &str) -> Vec<String> {
+pub(crate) fn texts_of(shape: &str) -> Vec<String> {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.

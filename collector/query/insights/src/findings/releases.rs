@@ -110,7 +110,7 @@ fn add_senders(
     let mut summarized = Streams::new(grid);
     let mut memory = Vec::new();
     let accept = |piece: &SummarizedPiece| {
-        let Some(table) = piece.table(Activity::TABLE, guard)? else { return Ok(false) };
+        let Some(table) = piece.table_of_all_environments(Activity::TABLE, guard)? else { return Ok(false) };
         let _decoded = guard.reserve(table.bytes.len() as u64 * Activity::BYTES_PER_TABLE_BYTE)?;
         let Some(activity) = Activity::decode(&table.bytes, piece.streams().len()) else { return Ok(false) };
         let first_times = activity.first_times.into_iter();
@@ -128,7 +128,7 @@ fn add_senders(
         heard.iter_mut().zip(streams.heard).for_each(|(own, other)| *own |= other);
         let first_times =
             streams.by_list.values().flatten().filter_map(|(stream, time)| Some((stream.as_ref()?, *time)));
-        for (stream, time) in first_times {
+        for (stream, time) in first_times.filter(|(one, _)| snapshot.environment().is_none_or(|own| own.has(one))) {
             keep_earlier(senders.entry((stream.service_id(), version_of(stream))).or_insert(time), time);
         }
     }

@@ -42,6 +42,8 @@ pub struct TrackedIncident {
     pub id: String,
     /// The suspect when it was opened.
     pub service: Box<str>,
+    /// Set when environments were examined apart.
+    pub environment: Option<model::Environment>,
     /// The highest severity that it has had since.
     pub severity: Severity,
     /// When it was last opened.

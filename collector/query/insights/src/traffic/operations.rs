@@ -3,22 +3,23 @@
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
-use model::{AddedAttribute, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
-use record_store::RecordColumns;
+use model::{AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
+use record_store::{RecordColumns, Snapshot};
 use std::collections::BTreeSet;
 
 /// A filter, and its verdict on each class so far.
 #[derive(Debug)]
 pub(crate) struct OperationTables {
     filter: Filter,
+    environment: Option<Environment>,
     verdicts: Vec<bool>,
 }
 
 impl OperationTables {
-    /// The filter selects spans of one service.
-    pub(crate) fn new(filter: Filter) -> OperationTables {
-        OperationTables { filter, verdicts: Vec::new() }
+    /// The filter selects spans of one service in a snapshot.
+    pub(crate) fn new(filter: Filter, snapshot: &Snapshot) -> OperationTables {
+        OperationTables { filter, environment: snapshot.environment().cloned(), verdicts: Vec::new() }
     }
 
     /// Whether summaries can answer the filter at all.
@@ -42,17 +43,18 @@ impl OperationTables {
         let names = service.match_indices('.').map(|(at, _)| &service[..at]).chain([service]);
         let mut totals = Totals::default();
         for number in names.map(|name| Table::Operations(name).number()).collect::<BTreeSet<usize>>() {
-            let Some(table) = piece.table(number, guard)? else { return Ok(None) };
+            let Some(table) = piece.table_of_all_environments(number, guard)? else { return Ok(None) };
             totals.absorb_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
         }
         let lacks_names = totals.iter().map(|(class, _)| &classes[class]).any(|class| {
             class.name.is_none() && (*class.service.name == *service || class.service.has_qualified_name(service))
         });
-        if lacks_names {
+        if lacks_names || (piece.is_mixed() && totals.iter().any(|(class, _)| classes[class].environment.is_none())) {
             return Ok(None);
         }
         self.judge(classes, guard)?;
-        Ok(Some(totals.into_totals().filter(|(class, _)| self.verdicts[*class as usize]).collect()))
+        let is_wanted = |class: u32| self.verdicts[class as usize] && classes[class].is_in(self.environment.as_ref());
+        Ok(Some(totals.into_totals().filter(|(class, _)| is_wanted(*class)).collect()))
     }
 
     /// Applies the filter to the classes that are new.

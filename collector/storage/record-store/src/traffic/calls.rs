@@ -228,6 +228,11 @@ impl Calls {
         self.links.iter().map(|(link, durations)| (*link, durations)).filter(|(_, durations)| durations.count() > 0)
     }
 
+    /// Forgets the links that count the spans of other classes.
+    pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
+        self.links.retain(|link, _| is_kept(if link.relation == Relation::Message { link.child } else { link.parent }));
+    }
+
     /// How many links there are.
     pub fn link_count(&self) -> usize {
         self.links.len()

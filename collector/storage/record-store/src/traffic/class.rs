@@ -6,7 +6,7 @@ use crate::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
 use engine::{TableReader, TableWriter};
 use model::{
-    AddedAttribute, DecodedRecords, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole,
+    AddedAttribute, DecodedRecords, Environment, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole,
     ServiceId, Signal, SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
 use std::collections::HashMap;
@@ -17,6 +17,8 @@ use std::ops::Index;
 pub struct SpanClass {
     /// Its service.
     pub service: ServiceId,
+    /// The name of its environment; `None` in a summary of an earlier version.
+    pub environment: Option<Box<str>>,
     /// The role of the proxy that reported it.
     pub proxy: Option<ProxyRole>,
     /// Its kind.
@@ -78,7 +80,13 @@ pub(super) fn write_sender(key: &mut TableWriter, service: &ServiceId, proxy: Op
     key.number(ROLES.iter().position(|role| *role == proxy).unwrap_or(0) as u64);
 }
 
-/// The rest of a key.
+/// The end of a key: the environment, as an attribute without a name.
+pub(super) fn write_environment(key: &mut TableWriter, environment: &str) {
+    key.text(b"");
+    key.text(cut(environment));
+}
+
+/// The middle of a key.
 #[inline]
 pub(super) fn write_span<'a, 'b>(
     key: &mut TableWriter,
@@ -125,6 +133,11 @@ impl SpanClass {
         name == other_name && (id == other_id || self.service.may_be(&other.service))
     }
 
+    /// Whether its spans are in an environment. One that does not know its own is taken to be.
+    pub fn is_in(&self, environment: Option<&Environment>) -> bool {
+        self.environment.as_ref().zip(environment).is_none_or(|(own, wanted)| own.as_bytes() == cut(&wanted.0))
+    }
+
     /// True when its peer is of this kind.
     pub fn has_peer(&self, kind: PeerKind) -> bool {
         self.peer.as_ref().is_some_and(|peer| peer.kind == kind)
@@ -160,9 +173,11 @@ impl SpanClass {
         while !reader.0.is_empty() {
             attributes.push((text(reader)?, text(reader)?));
         }
+        let environment = attributes.pop_if(|(name, _)| name.is_empty()).map(|(_, environment)| environment);
         let value_of = |key: &str| attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| value);
         Some(SpanClass {
             service,
+            environment,
             proxy,
             kind: SpanKind::from_number(kind.into()),
             is_root: flags & IS_ROOT != 0,
@@ -269,6 +284,11 @@ impl Classes {
         Some(number)
     }
 
+    /// The class with which a table of [`Totals`](super::Totals) begins.
+    pub fn first_of(table: &[u8]) -> Option<SpanClass> {
+        SpanClass::decode(TableReader(table).text()?)
+    }
+
     /// Reads a key from a table, and returns its number.
     pub(super) fn read(&mut self, table: &mut TableReader<'_>) -> Option<u32> {
         self.number_of(table.text()?)
@@ -292,6 +312,7 @@ impl Classes {
         write_sender(&mut key, service, proxy);
         let span = SpanFields { kind, is_root, is_error, is_not_found, weight, name: None };
         write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
+        self[class].environment.iter().for_each(|environment| write_environment(&mut key, environment));
         self.number_of(&key.0).expect("the key was just written")
     }
 }

@@ -1,7 +1,7 @@
 //! Finds the class of each span of a batch.
 
 use super::ClassifiedRow;
-use super::class::{Classes, SpanFields, write_sender, write_span};
+use super::class::{Classes, SpanFields, write_environment, write_sender, write_span};
 use super::weight::Weight;
 use crate::columns::{AddedColumn, RecordColumns, SpanView};
 use basics::TextHash;
@@ -56,6 +56,8 @@ pub struct Classifier {
 struct Sender {
     /// The beginning of their keys.
     key: Vec<u8>,
+    /// The end of their keys.
+    key_end: Vec<u8>,
     proxy: Option<ProxyRole>,
     /// It is a proxy, or Traefik, whose spans are otherwise like those of a service.
     passes_responses_on: bool,
@@ -125,6 +127,7 @@ impl Classifier {
                     Some(attributes) => attributes.write(key, span, sender.proxy, row),
                     None => write_span(key, span, std::iter::empty()),
                 }
+                key.0.extend_from_slice(&sender.key_end);
             };
             write(&mut key, span);
             if let Some(class) = classes.known(&key.0) {
@@ -147,10 +150,12 @@ impl Sender {
         let (service, proxy) = (stream.service_id(), stream.proxy());
         let mut key = TableWriter::default();
         write_sender(&mut key, &service, proxy);
-        *bytes += (2 * ENTRY_BYTES + 3 * key.0.len()) as u64;
+        let mut key_end = TableWriter::default();
+        write_environment(&mut key_end, stream.environment());
+        *bytes += (2 * ENTRY_BYTES + 3 * key.0.len() + key_end.0.len()) as u64;
         let passes_responses_on =
             proxy.is_some() || stream.scope_name.contains("traefik") || &*service.name == "traefik";
-        Sender { key: key.0, proxy, passes_responses_on, _stream: stream.clone() }
+        Sender { key: key.0, key_end: key_end.0, proxy, passes_responses_on, _stream: stream.clone() }
     }
 }
 

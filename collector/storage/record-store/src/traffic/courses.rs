@@ -136,6 +136,11 @@ impl Courses {
         Some(())
     }
 
+    /// Forgets the slots of other classes.
+    pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
+        (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)).for_each(|(_, slots)| slots.clear());
+    }
+
     /// Each slot with its class and its start, by class and time.
     pub fn iter(&self) -> impl Iterator<Item = (u32, i64, &Slot)> {
         (0..).zip(&self.by_class).flat_map(move |(class, slots)| {

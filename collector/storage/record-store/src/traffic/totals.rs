@@ -50,6 +50,11 @@ impl Totals {
         Some(())
     }
 
+    /// Forgets the spans of other classes.
+    pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
+        (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)).for_each(|(_, total)| *total = Total::default());
+    }
+
     /// The classes that have spans, by number.
     pub fn iter(&self) -> impl Iterator<Item = (u32, &Total)> {
         (0..).zip(&self.by_class).filter(|(_, total)| total.spans > 0)

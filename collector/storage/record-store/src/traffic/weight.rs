@@ -25,8 +25,9 @@ impl Weight {
     /// The weight of a span that was not sampled.
     pub const ONE: Weight = Weight(UNIT);
 
+    /// The weight that a trace state asks for.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "weights are between 1 and 2^24")]
-    pub(super) fn of(trace_state: &str) -> Weight {
+    pub fn of(trace_state: &str) -> Weight {
         Weight((model::sampling_weight(trace_state) * UNIT as f64).round() as u64)
     }
 

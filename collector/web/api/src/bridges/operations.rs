@@ -2,6 +2,7 @@
 
 use super::{CACHES, QUEUES};
 use api_core::state::Routes;
+use http::Method;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -13,6 +14,9 @@ pub(super) struct BridgeList<'a> {
     /// The bridge names; `local` is the one in this process.
     pub(super) bridges: Vec<&'a str>,
 }
+
+const KEY: &str = "The whole key, such as `user:7`.";
+const DATABASE: &str = "The number of the database.";
 
 type AnyObject = Map<String, Value>;
 
@@ -30,7 +34,19 @@ pub(crate) fn declare(routes: &mut Routes) {
             .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default."),
         get("key", "The type, TTL and value of a key")
             .named("bridges", "inspect_cache_key")
-            .query_parameter("key", "The whole key, such as `user:7`."),
+            .query_parameter("key", KEY)
+            .query_parameter("database", DATABASE),
+        Operation::new(Method::DELETE, &format!("{CACHES}/{{bridge}}/key"), "Deletes a key of any type")
+            .named("bridges", "delete_cache_key")
+            .query_parameter("key", KEY)
+            .query_parameter("database", DATABASE),
+        get("databases", "The databases of a cache, with their numbers of keys").named("bridges", "list_cache_databases"),
+        get("keys", "One step of a scan of the keys with a prefix")
+            .named("bridges", "browse_cache_keys")
+            .query_parameter("prefix", "The beginning of the keys, such as `user:`.")
+            .query_parameter("database", DATABASE)
+            .query_parameter("cursor", "The `cursor` of the previous response."),
+        get("slow-commands", "The latest slow commands of a cache").named("bridges", "list_slow_cache_commands"),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Cache));
     }
@@ -40,11 +56,21 @@ pub(crate) fn declare(routes: &mut Routes) {
         .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.queues`, or else the one in this process.");
     routes.describe(list.needs(Scope::Queue));
     let topics = format!("{QUEUES}/{{bridge}}/topics");
-    let dead_letters = format!("{topics}/{{topic}}/subscriptions/{{subscription}}/dead-letters");
+    let subscription = format!("{topics}/{{topic}}/subscriptions/{{subscription}}");
+    let dead_letters = format!("{subscription}/dead-letters");
     let post = |rest: &str, summary| Operation::post(&format!("{dead_letters}/{rest}"), summary).body::<AnyObject>();
     for operation in [
         Operation::get(&topics, "The topics of a queue, with their subscriptions")
             .named("bridges", "list_queue_topics"),
+        Operation::post(&format!("{topics}/{{topic}}/messages"), "Publishes the body as one message")
+            .named("bridges", "publish_queue_message"),
+        Operation::get(&format!("{subscription}/messages"), "The oldest unsettled messages of a subscription")
+            .named("bridges", "peek_queue_messages")
+            .query_parameter("limit", "Maximum number of messages: up to 1,000, and 100 by default."),
+        Operation::get(&format!("{subscription}/consumers"), "Who has pulled from a subscription in the last hour")
+            .named("bridges", "list_queue_consumers"),
+        Operation::post(&format!("{subscription}/purge"), "Drops all unsettled messages of a subscription")
+            .named("bridges", "purge_queue_subscription"),
         Operation::get(&dead_letters, "A page of the dead letters of a subscription")
             .named("bridges", "list_dead_letters")
             .query_parameter("from", "The first sequence.")

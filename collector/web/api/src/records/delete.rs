@@ -98,6 +98,7 @@ async fn by_post(
     request: Request,
 ) -> Result<Response, ApiError> {
     access.require(Scope::Admin)?;
+    access.require_all_environments()?;
     let params: DeleteParams = read_delete_params(&headers, request).await?;
     access.require_still(Scope::Admin)?;
     if state.store.is_replaying() && !params.dry_run && !params.partial {

@@ -302,6 +302,7 @@ impl Export {
         let pool = &self.state.pool;
         let memory = pool.export_memory(self.access.tenant());
         let tenant = self.state.ingest.tenants().find(self.access.tenant());
+        let environment = self.access.environment().cloned();
         let (store, request, format) = (self.state.store.clone(), self.request.clone(), self.format);
         let (left, is_first, bytes_max) = (self.limit - self.records, !self.has_begun, self.step_bytes);
         let regex_bytes = self.regex_bytes;
@@ -324,7 +325,8 @@ impl Export {
                 let is_enough = taken == left || text.len() >= bytes_max;
                 if is_enough { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
             };
-            let response = executor::export(&store.snapshot_of(tenant), &request, guard, &mut take)?;
+            let snapshot = store.snapshot_of(tenant).in_environment(environment.as_ref());
+            let response = executor::export(&snapshot, &request, guard, &mut take)?;
             let cut_short = response.cut_short.or(is_refused.then_some(CutShort::Memory));
             // A header alone would come again with the next step.
             let chunks = if taken > 0 || response.next.is_none() { text.into_chunks() } else { VecDeque::new() };

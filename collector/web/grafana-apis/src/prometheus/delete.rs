@@ -140,6 +140,7 @@ async fn by_post(
     request: Request,
 ) -> Result<Json<SeriesDeleteResponse>, ApiError> {
     access.require(Scope::Admin)?;
+    access.require_all_environments()?;
     let SeriesDeleteParams { q, since, start, end, tz, dry_run } = read_delete_params(&headers, request).await?;
     let (started, present) = (state.query.clock.monotonic(), state.query.present(tz.as_deref())?);
     let range = match since.is_some() || start.is_some() || end.is_some() {
@@ -168,6 +169,7 @@ async fn delete_series(
     params: Params,
 ) -> Result<Response, PrometheusError> {
     access.require(Scope::Admin)?;
+    access.require_all_environments()?;
     let selectors: Vec<String> = params.selectors().map(str::to_owned).collect();
     if selectors.is_empty() {
         return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
@@ -192,6 +194,7 @@ async fn delete_series(
 
 async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> Result<StatusCode, PrometheusError> {
     access.require(Scope::Admin)?;
+    access.require_all_environments()?;
     let (store, tenant) =
         (&state.query.metrics.history, state.query.ingest.tenants().find(access.tenant()).unwrap_or(TenantId::UNKNOWN));
     let removed = tokio::time::timeout(REMOVAL_WAIT, async {

@@ -8,7 +8,7 @@ use api_core::state::QueryState;
 use basics::TenantId;
 use live_series::FamilyView;
 use metric_store::ClassicView;
-use model::{
+use model::{Environment, SeriesOfEnvironment, 
     FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
 };
 use regex::Regex;
@@ -17,6 +17,8 @@ use regex::Regex;
 pub struct NamedSeries<'a> {
     /// The series under their stored names.
     pub series: ClassicView<'a>,
+    /// Series of other environments are not found.
+    environment: Option<&'a Environment>,
     /// The metadata that senders gave for their metrics. Called only when a name needs it.
     pub(super) families: &'a (dyn Fn() -> Vec<FamilyView> + Sync),
 }
@@ -32,7 +34,7 @@ pub fn with_series<T>(
 ) -> Result<T, PrometheusError> {
     let series = state.metrics.history.snapshot(tenant.unwrap_or(TenantId::UNKNOWN));
     let families = || tenant.map(|tenant| state.metrics.latest.families(tenant)).unwrap_or_default();
-    work(&NamedSeries { series: ClassicView::of(&series), families: &families })
+    work(&NamedSeries { series: ClassicView::of(&series), environment: state.environment.as_ref(), families: &families })
 }
 
 impl NamedSeries<'_> {
@@ -82,7 +84,8 @@ pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
 
 impl SeriesSource for NamedSeries<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
-        self.series.find(&self.stored_names(selection, watch)?, watch)
+        let own = SeriesOfEnvironment { source: &self.series, environment: self.environment, has_unlabelled: true };
+        own.find(&self.stored_names(selection, watch)?, watch)
     }
 
     fn read(

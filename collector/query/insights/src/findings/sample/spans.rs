@@ -59,8 +59,7 @@ impl SampledSpan {
 
     /// Tells its trace from the others of the sample.
     pub(in crate::findings) fn trace(&self) -> u64 {
-        let (halves, _) = self.trace_id.as_chunks::<8>();
-        u64::from_le_bytes(halves[0]).rotate_left(29) ^ u64::from_le_bytes(halves[1])
+        crate::findings::trace_key(&self.trace_id)
     }
 }
 

@@ -7,7 +7,7 @@ use crate::findings::{NewPattern, Release, SharedValue};
 use crate::services::{Figures, NodeKind};
 use basics::Timestamp;
 use engine::{TableReader, TableWriter};
-use model::{ProxyRefusal, TimeRange};
+use model::{Environment, ProxyRefusal, TimeRange};
 
 const NODE_KINDS: [NodeKind; 5] =
     [NodeKind::Service, NodeKind::Database, NodeKind::Cache, NodeKind::Queue, NodeKind::External];
@@ -30,6 +30,16 @@ impl TrackedIncident {
 trait Stored: Sized {
     fn write(&self, out: &mut TableWriter);
     fn read(input: &mut TableReader<'_>) -> Option<Self>;
+}
+
+impl Stored for Environment {
+    fn write(&self, out: &mut TableWriter) {
+        self.0.write(out);
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        Stored::read(input).map(Environment)
+    }
 }
 
 /// Stores a type as one number.
@@ -88,7 +98,7 @@ as_number! {
 }
 
 as_fields! {
-    TrackedIncident { id, service, severity, opened, closed, is_dismissed, recurrences, findings }
+    TrackedIncident { id, service, environment, severity, opened, closed, is_dismissed, recurrences, findings }
     Fault {
         id, incident, kind, service, called, caller, refusal, only, operations, since, until, episodes, during, counted, before,
         baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query

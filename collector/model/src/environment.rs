@@ -1,0 +1,86 @@
+//! The deployment environment of a sender, such as `production`. A query may be limited to one.
+//!
+//! Start at [`Environment`].
+
+use crate::filter::{AttributeScope, Field, Filter};
+use crate::series::{FoundSeries, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
+use crate::stream::Stream;
+
+/// The resource attributes that name an environment: OpenTelemetry's current one, and its former one.
+pub const ENVIRONMENT_KEYS: [&str; 2] = ["deployment.environment.name", "deployment.environment"];
+/// The same as labels of series.
+pub const ENVIRONMENT_LABELS: [&str; 2] = ["deployment_environment_name", "deployment_environment"];
+
+/// The name of an environment. Senders that state none are in [`Environment::NONE`].
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Environment(pub Box<str>);
+
+impl Stream {
+    /// The name of its environment, or [`Environment::NONE`].
+    pub fn environment(&self) -> &str {
+        ENVIRONMENT_KEYS.into_iter().find_map(|key| self.resource_text(key)).unwrap_or(Environment::NONE)
+    }
+}
+
+impl Environment {
+    /// The name that stands for senders without an environment.
+    pub const NONE: &str = "none";
+
+    /// Whether a stream belongs to it.
+    pub fn has(&self, stream: &Stream) -> bool {
+        *stream.environment() == *self.0
+    }
+
+    /// Matches the records of its streams.
+    pub fn filter(&self) -> Filter {
+        let is = |field: &Field, value: &str| Filter::Equals { field: field.clone(), value: value.into() };
+        let lacks =
+            |field: &Field| Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(field.clone()))), is(field, "")]);
+        let [current, former] = &ENVIRONMENT_KEYS.map(|key| Field::Scoped(AttributeScope::Resource, key.into()));
+        let by_former = match &*self.0 {
+            Environment::NONE => Filter::Or(vec![is(former, &self.0), lacks(former)]),
+            name => is(former, name),
+        };
+        Filter::Or(vec![is(current, &self.0), Filter::And(vec![lacks(current), by_former])])
+    }
+}
+
+/// Hides the series of other environments.
+#[derive(Clone, Copy)]
+pub struct SeriesOfEnvironment<'a> {
+    /// All series.
+    pub source: &'a dyn SeriesSource,
+    /// `None` hides nothing.
+    pub environment: Option<&'a Environment>,
+    /// Whether series without an environment are shown. Those of machines and queues usually have none.
+    pub has_unlabelled: bool,
+}
+
+impl std::fmt::Debug for SeriesOfEnvironment<'_> {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("SeriesOfEnvironment").field("environment", &self.environment).finish_non_exhaustive()
+    }
+}
+
+impl SeriesSource for SeriesOfEnvironment<'_> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        let mut found = self.source.find(selection, watch)?;
+        if let Some(Environment(wanted)) = self.environment {
+            found.retain(|series| {
+                let mut names = ENVIRONMENT_LABELS.into_iter().map(|label| series.labels.get(label));
+                names.find(|name| !name.is_empty()).map_or(self.has_unlabelled, |name| *name == **wanted)
+            });
+        }
+        Ok(found)
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.source.read(selection, series, watch, each)
+    }
+}

@@ -1,0 +1,237 @@
+//! Exceptions from log records and span events, grouped by service, type and the innermost frame of the application.
+//!
+//! Always true:
+//! - an exception that is logged and recorded on several spans of its trace counts once;
+//! - a group does not depend on the message, unless the exception has no stack trace.
+//!
+//! Start at [`exceptions`].
+
+mod frames;
+mod reader;
+
+pub use frames::Frame;
+
+use crate::findings::query_text::{equals, of_service, of_texts, phrase, texts_of};
+use crate::findings::{compared_from, oldest};
+use crate::traffic::Senders;
+use basics::{Reservation, TextHash, Timestamp};
+use executor::scanning::scan_all;
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::{Field, Filter, Signal, SpanId, TimeRange, TraceId};
+use reader::{KEYS, Reader, Report, Tally};
+use record_store::Snapshot;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::time::Duration;
+
+/// Reports in one trace that follow each other within this many nanoseconds are one exception.
+const SAME_NANOS: i64 = 1_000_000_000;
+/// A group is new if this much time with data has none of it,
+const NEW_AFTER: Duration = Duration::from_secs(55 * 60);
+/// or if chance would so rarely put all its occurrences after its first one: the negative logarithm of that probability.
+const NEW_SURPRISE: f64 = 8.0;
+/// The prefix of an attribute of a span's events in the search language.
+const OF_EVENTS: &str = "events.attributes.";
+
+/// The parameters of a search for exceptions.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ExceptionsRequest {
+    /// It must have an end.
+    pub range: TimeRange,
+    /// Only those of this service.
+    pub service: Option<Box<str>>,
+}
+
+/// The groups that occurred in the range.
+#[derive(Debug, Default)]
+pub struct ExceptionsResult {
+    /// The most frequent first.
+    pub groups: Vec<ExceptionGroup>,
+    /// The start of the time that was read: before the range, unless there is no older data.
+    pub known_from: Timestamp,
+    /// How many records and spans were looked at.
+    pub scanned: u64,
+    /// Why groups may be missing, or counts too low.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+    _memory: Vec<Reservation>,
+}
+
+/// Exceptions with one cause.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ExceptionGroup {
+    /// Equal in all results.
+    pub id: u64,
+    /// The service that reported it.
+    pub service: Box<str>,
+    /// The type, with its module if some sender names that; empty if none names it.
+    pub kind: Box<str>,
+    /// Where the example was thrown.
+    pub frame: Option<Frame>,
+    /// Its occurrences in the range, ascending; at least one. Each has a number that stands for its trace, or 0.
+    pub occurrences: Vec<(Timestamp, u64)>,
+    /// Its first occurrence since [`ExceptionsResult::known_from`].
+    pub first: Timestamp,
+    /// It began in the range, after a time without it that is too long to be chance.
+    pub is_new: bool,
+    /// The versions of the service that have thrown it, in the order in which they first did.
+    pub versions: Vec<Box<str>>,
+    /// The newest occurrence with a trace, or else the newest.
+    pub example: ExceptionExample,
+    /// Finds the log records of its type whose stack trace mentions its frame; `None` if it was not logged.
+    pub logs_query: Option<String>,
+    /// The same for spans.
+    pub spans_query: Option<String>,
+    /// How unlikely its first occurrence is so late by chance, as a logarithm.
+    pub(crate) surprise: f64,
+    pub(crate) is_logged_error: bool,
+    /// The names of the failed spans that have it.
+    pub(crate) failed_operations: Vec<Box<str>>,
+}
+
+/// One occurrence.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ExceptionExample {
+    /// When it was reported.
+    pub time: Timestamp,
+    /// Whether a log record or a span reported it.
+    pub signal: Signal,
+    /// Its message, up to 2,000 bytes.
+    pub message: Box<str>,
+    /// Up to 64 KiB; empty without one.
+    pub stack_trace: Box<str>,
+    /// Its trace.
+    pub trace_id: Option<TraceId>,
+    /// Its span.
+    pub span_id: Option<SpanId>,
+}
+
+/// Groups the exceptions of a range. An equally long time before it, and at least an hour, tells which groups are new.
+pub fn exceptions(
+    snapshots: [&Snapshot; 2],
+    request: &ExceptionsRequest,
+    guard: &QueryGuard,
+) -> Result<ExceptionsResult, QueryError> {
+    exceptions_since(snapshots, request, compared_from(request.range), guard)
+}
+
+/// Like [`exceptions`], reading from `start` on.
+pub(crate) fn exceptions_since(
+    snapshots: [&Snapshot; 2],
+    request: &ExceptionsRequest,
+    start: Timestamp,
+    guard: &QueryGuard,
+) -> Result<ExceptionsResult, QueryError> {
+    let known_from = start.max(oldest(snapshots[0]).min(oldest(snapshots[1]))).min(request.range.end);
+    let window = TimeRange { start, end: request.range.end };
+    let mut result = ExceptionsResult { known_from, ..ExceptionsResult::default() };
+    let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
+    for snapshot in snapshots {
+        let has = |key: &str| Filter::Exists(Field::Attribute(key.into()));
+        // The reader finds the spans with events faster than a filter would.
+        let logged = (snapshot.signal() == Signal::Logs).then(|| Filter::Or(vec![has(KEYS[0]), has(KEYS[2])]));
+        let conditions: Vec<Filter> = logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
+        let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
+        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::default()))?;
+        result.scanned += scan.scanned;
+        result.cut_short = result.cut_short.into_iter().chain(scan.cut_short).min();
+        result.work = result.work.and(scan.work);
+        result._memory.append(&mut scan.memory);
+        for (id, tally) in scan.outputs.into_iter().flatten() {
+            match tallies.entry(id) {
+                Entry::Occupied(known) => known.into_mut().absorb(tally),
+                Entry::Vacant(unknown) => _ = unknown.insert(tally),
+            }
+        }
+    }
+    let mut names = model::ServiceNames::default();
+    for snapshot in snapshots.into_iter().filter(|_| !tallies.is_empty()) {
+        Senders::of(snapshot, window, guard).ids.iter().for_each(|id| names.add(id));
+    }
+    // What was not read may have had any group.
+    let calm_from = if result.cut_short.is_some() { Timestamp::MAX } else { known_from };
+    let groups = tallies.into_iter().filter_map(|(id, tally)| {
+        let service = names.label(&tally.service);
+        group_of(id, service, tally, (calm_from, request.range))
+    });
+    result.groups = groups.collect();
+    result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
+    Ok(result)
+}
+
+/// `None` if it did not occur in the range.
+fn group_of(
+    id: u64,
+    service: Box<str>,
+    mut tally: Tally,
+    (known_from, range): (Timestamp, TimeRange),
+) -> Option<ExceptionGroup> {
+    tally.reports.sort_unstable();
+    let is_same = |one: &Report, next: &Report| {
+        one.trace != 0 && one.trace == next.trace && next.time.saturating_sub(one.time) <= SAME_NANOS
+    };
+    let all = tally.reports.chunk_by(is_same).map(|reports| (Timestamp(reports[0].time), reports[0].trace));
+    let mut occurrences: Vec<(Timestamp, u64)> = all.collect();
+    occurrences.sort_unstable();
+    let first = occurrences.first()?.0;
+    occurrences.retain(|(time, _)| range.contains(*time));
+    let [calm, since] = [first.since(known_from), occurrences.last()?.0.since(first)];
+    // The time after its last occurrence says nothing about its start. A short burst is not more surprising than one of ten seconds.
+    let surprise = occurrences.len() as f64 * (calm.as_secs_f64() / since.as_secs_f64().max(10.0)).ln_1p();
+    let mut versions: Vec<(i64, Box<str>)> = tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
+    versions.sort_unstable();
+    let query = |prefix: &str, kind: &Option<Box<str>>| {
+        let kind = kind.as_deref()?;
+        let mut conditions = vec![of_service(&service)];
+        conditions.extend((!kind.is_empty()).then(|| equals(&format!("{prefix}{}", KEYS[0]), kind)));
+        if let Some(frame) = &tally.frame {
+            let texts = [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
+            conditions.extend(texts.map(|text| phrase(&format!("{prefix}{}", KEYS[2]), text)));
+        }
+        let words = Some(texts_of(&tally.shape)).filter(|words| !words.is_empty());
+        conditions.extend(words.map(|words| of_texts(&format!("{prefix}{}", KEYS[1]), &words)));
+        Some(conditions.join(" "))
+    };
+    Some(ExceptionGroup {
+        id,
+        kind: tally.types.iter().flatten().max_by_key(|kind| kind.len())?.clone(),
+        logs_query: query("", &tally.types[0]),
+        spans_query: query(OF_EVENTS, &tally.types[1]),
+        service,
+        frame: tally.frame,
+        occurrences,
+        first,
+        is_new: first >= range.start && (calm >= NEW_AFTER || (calm >= CALM_MIN && surprise >= NEW_SURPRISE)),
+        versions: versions.into_iter().map(|(_, version)| version).collect(),
+        example: tally.example,
+        surprise,
+        is_logged_error: tally.is_logged_error,
+        failed_operations: tally.failed_operations.into_iter().collect(),
+    })
+}
+
+/// A shorter time without a group shows nothing, since senders start at different times.
+const CALM_MIN: Duration = Duration::from_secs(2 * 60);
+
+impl ExceptionGroup {
+    /// Names it in a few words: `KeyError in price (views.py)`.
+    pub fn title(&self) -> String {
+        let kind = if self.kind.is_empty() { "exception" } else { short_type(&self.kind) };
+        let Some(frame) = &self.frame else { return kind.to_owned() };
+        match (&*frame.function, frame.file_name(), frame.line) {
+            ("", file, Some(line)) => format!("{kind} in {file}:{line}"),
+            ("", place, None) | (place, "", _) => format!("{kind} in {place}"),
+            (function, file, _) => format!("{kind} in {function} ({file})"),
+        }
+    }
+}
+
+/// A type without its module or package.
+pub(crate) fn short_type(kind: &str) -> &str {
+    kind.rsplit(['.', '\\']).next().unwrap_or(kind)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,188 @@
+//! Finds the innermost frame of the application in a stack trace of Python, Java, Node.js, Go, Rust, .NET or Ruby.
+//!
+//! A stack trace does not say which frames are the application's. Libraries are known by where they are installed, and on the
+//! JVM and in .NET by their packages.
+//!
+//! Start at [`innermost`].
+
+/// Parts of the paths of installed libraries and of runtimes.
+const LIBRARY_PATHS: [&str; 21] = [
+    "site-packages",
+    "dist-packages",
+    "/lib/python",
+    "/lib64/python",
+    "\\Lib\\",
+    "<frozen ",
+    "node_modules",
+    "node:",
+    "/pkg/mod/",
+    "@v",
+    "/vendor/",
+    "/rustc/",
+    "/rustlib/",
+    "cargo/registry/",
+    "cargo/git/",
+    "/gems/",
+    "/lib/ruby/",
+    "<internal:",
+    "/sysdeps/",
+    "/nptl/",
+    "/csu/",
+];
+/// The packages of runtimes and of frameworks that pass exceptions on, separated by spaces.
+const LIBRARY_PACKAGES: &str = "java. javax. jakarta. jdk. sun. com.sun. kotlin. kotlinx. scala. groovy. clojure. akka. reactor. \
+    feign. okhttp3. okio. retrofit2. brave. oracle. redis.clients. ch.qos. org.apache. org.springframework. org.hibernate. \
+    org.eclipse. org.glassfish. org.jboss. org.postgresql. org.mariadb. org.h2. org.mybatis. org.jooq. org.slf4j. org.aspectj. \
+    org.codehaus. org.junit. io.netty. io.grpc. io.opentelemetry. io.micrometer. io.micronaut. io.quarkus. io.vertx. io.undertow. \
+    io.ktor. io.lettuce. io.reactivex. io.smallrye. io.r2dbc. io.github.resilience4j. com.fasterxml. com.zaxxer. com.mysql. \
+    com.microsoft.sqlserver. com.mongodb. com.rabbitmq. com.amazonaws. software.amazon. com.google.common. com.google.gson. \
+    com.google.protobuf. com.netflix.hystrix. System. Microsoft. Npgsql. Newtonsoft. StackExchange. Polly. Grpc. Dapper.";
+/// The first parts of the paths of Go's own packages, as far as they appear in stack traces.
+const GO_PACKAGES: &str = "runtime internal net reflect sync syscall os io bufio context crypto database encoding strconv strings \
+    bytes sort slices maps regexp time testing text html log fmt math";
+/// Lines of a stack trace that are read.
+const LINES_MAX: usize = 2_000;
+
+/// A place in the source code.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Frame<Text = Box<str>> {
+    /// Empty for an anonymous function.
+    pub function: Text,
+    /// As it was printed; may be empty.
+    pub file: Text,
+    /// The line in that file.
+    pub line: Option<u32>,
+    /// It is not in a library. False if the stack trace has only frames of libraries.
+    pub is_application: bool,
+    /// The index of its line in the stack trace.
+    pub stack_line: usize,
+}
+
+impl Frame<&str> {
+    pub(super) fn owned(&self) -> Frame {
+        let Frame { function, file, line, is_application, stack_line } = *self;
+        Frame { function: function.into(), file: file.into(), line, is_application, stack_line }
+    }
+}
+
+impl<Text: AsRef<str>> Frame<Text> {
+    /// The name of its file, without the folders, which may differ between deployments.
+    pub fn file_name(&self) -> &str {
+        self.file.as_ref().rsplit(['/', '\\']).next().unwrap_or_default()
+    }
+}
+
+/// The innermost frame of the application, or else of any code. `None` for a text without frames.
+///
+/// Python prints the innermost frame last, and all others first. On the JVM the last cause that has such a frame counts, since
+/// frameworks wrap what the application throws.
+pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
+    let (mut own, mut any, mut is_replaced, mut is_suppressed, mut before) = (None, None, true, false, "");
+    for (stack_line, whole) in stack.lines().take(LINES_MAX).enumerate() {
+        let (line, previous) = (whole.trim(), std::mem::replace(&mut before, whole));
+        // A recovered panic of Go begins with the frames of its handler.
+        if whole.starts_with("Caused by: ") || whole.starts_with("panic(") {
+            (is_replaced, is_suppressed) = (true, false);
+        }
+        is_suppressed |= line.starts_with("Suppressed: ");
+        let of_python = python(line);
+        let found = of_python.or_else(|| rust(line, previous)).or_else(|| at(line)).or_else(|| go(whole, previous));
+        let Some(place) = found.or_else(|| ruby(line)).filter(|_| !is_suppressed) else { continue };
+        let (function, file, line) = place;
+        let frame = Frame { function, file, line, is_application: !is_library(function, file), stack_line };
+        if frame.is_application && (is_replaced || of_python.is_some()) {
+            (own, is_replaced) = (Some(frame), false);
+        } else if any.is_none() || of_python.is_some() {
+            any = Some(frame);
+        }
+    }
+    own.or(any)
+}
+
+/// A function, a file and a line.
+type Place<'a> = (&'a str, &'a str, Option<u32>);
+
+/// `File "shop.py", line 7, in pay`, in an exception group after `|`.
+fn python(line: &str) -> Option<Place<'_>> {
+    let (file, rest) = line.trim_start_matches(['|', ' ']).strip_prefix("File \"")?.split_once("\", line ")?;
+    let (number, function) = rest.split_once(", in ").unwrap_or((rest, ""));
+    Some((function, file, number.parse().ok()))
+}
+
+/// `thread 'main' panicked at src/main.rs:4:5:`, or `at ./src/main.rs:4:5` below `2: shop::pay`.
+fn rust<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
+    if let Some((_, location)) = line.split_once(" panicked at ").filter(|_| line.starts_with("thread ")) {
+        let (file, number) = file_and_line(location.trim_end_matches(':'));
+        return number.map(|_| ("", file, number));
+    }
+    let (number, function) = previous.trim_start().split_once(": ")?;
+    let (file, line) = file_and_line(line.strip_prefix("at ").filter(|_| number.parse::<u32>().is_ok())?);
+    // A full backtrace has the address before the function, and a hash after it.
+    let function = function.rsplit(" - ").next().unwrap_or(function);
+    Some((function.rsplit_once("::h").filter(|(_, hash)| hash.len() == 16).map_or(function, |(name, _)| name), file, line))
+}
+
+/// `at shop.Cart.pay(Cart.java:7)`, `at pay (/app/cart.js:7:3)`, `at /app/cart.js:7:3`, `at Shop.Cart.Pay() in Cart.cs:line 7`.
+fn at(line: &str) -> Option<Place<'_>> {
+    let rest = line.strip_prefix("at ")?.trim_end_matches(" {");
+    let rest = rest.strip_prefix("async ").unwrap_or(rest);
+    if let Some((call, location)) = rest.split_once(") in ") {
+        let (file, number) = location.rsplit_once(":line ").unwrap_or((location, ""));
+        return Some((call.split('(').next().unwrap_or(call), file, number.parse().ok()));
+    }
+    let Some((function, location)) = rest.split_once('(') else {
+        let (file, number) = file_and_line(rest);
+        return number.map(|_| ("", file, number));
+    };
+    // Logback adds the name of the jar.
+    let (file, number) = file_and_line(location.rsplit_once(')').map_or(location, |(location, _)| location));
+    match function.strip_suffix(' ') {
+        // Without a line, it is a built-in function of JavaScript.
+        Some(function) => number.map(|_| (function.trim_start_matches("Object.").trim_end_matches("<anonymous>"), file, number)),
+        // A module or a class loader may come first.
+        None => Some((function.rsplit('/').next().unwrap_or(function), if number.is_some() { file } else { "" }, number)),
+    }
+}
+
+/// `\t/app/cart.go:7 +0x1d` below `main.pay(0x1)`.
+fn go<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
+    let location = line.strip_prefix(['\t', ' '])?.trim_start();
+    let (file, number) = file_and_line(location.split(" +0x").next().unwrap_or(location));
+    let function = previous.strip_suffix(')').and_then(|call| call.rsplit_once('(')).map_or(previous, |(name, _)| name);
+    (file.ends_with(".go") && number.is_some() && !previous.starts_with("created by ")).then_some((function, file, number))
+}
+
+/// `from app/cart.rb:7:in 'Cart#pay'`.
+fn ruby(line: &str) -> Option<Place<'_>> {
+    let (location, rest) = line.strip_prefix("from ").unwrap_or(line).split_once(":in ")?;
+    let (file, number) = file_and_line(location);
+    number.map(|_| (rest.split(['`', '\'']).nth(1).unwrap_or(""), file, number))
+}
+
+/// Splits `file:line` and `file:line:column`.
+fn file_and_line(location: &str) -> (&str, Option<u32>) {
+    fn split(text: &str) -> Option<(&str, Option<u32>)> {
+        let (rest, number) = text.rsplit_once(':')?;
+        Some((rest, Some(number.parse().ok()?)))
+    }
+    split(location).map_or((location, None), |last| split(last.0).unwrap_or(last))
+}
+
+fn is_library(function: &str, file: &str) -> bool {
+    if file.ends_with(".go") {
+        let package = function.split(['/', '.']).next().unwrap_or_default();
+        if function == "panic" || GO_PACKAGES.split_whitespace().any(|own| own == package) {
+            return true;
+        }
+    }
+    // Generated classes have a number in their names, and no source.
+    let is_generated = file.is_empty() && (function.contains("$$") || function.contains("$Proxy") || !function.contains('.'));
+    is_generated
+        || (file.starts_with('<') && file.ends_with('>') && file != "<stdin>")
+        || file.starts_with("library/")
+        || LIBRARY_PATHS.iter().any(|part| file.contains(part))
+        || (!file.ends_with(".go") && LIBRARY_PACKAGES.split_whitespace().any(|package| function.starts_with(package)))
+}
+
+#[cfg(test)]
+mod tests;

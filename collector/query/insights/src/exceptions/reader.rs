@@ -1,0 +1,233 @@
+//! Reads the exceptions of log records and span events, and sorts them into groups.
+
+use super::frames::{Frame, innermost};
+use super::ExceptionExample;
+use crate::findings::trace_key;
+use crate::gate::VERSION_FIELD;
+use crate::text_attributes::TextAttributes;
+use basics::{TextHash, Timestamp};
+use executor::QueryGuard;
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop};
+use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, json};
+use record_store::RecordColumns;
+use std::collections::{BTreeSet, HashMap};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use text_index::Splitter;
+
+/// The attributes of an exception, in a log record and in a span's event.
+pub(super) const KEYS: [&str; 3] = ["exception.type", "exception.message", "exception.stacktrace"];
+/// Longer texts are cut: a type or a version, a message, and a stack trace.
+const NAME_BYTES_MAX: usize = 300;
+const MESSAGE_BYTES_MAX: usize = 2_000;
+const STACK_BYTES_MAX: usize = 64 * 1_024;
+/// Most names of spans that a group keeps.
+const OPERATIONS_MAX: usize = 17;
+
+/// One report of an exception.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Report {
+    /// Stands for its trace; 0 without one.
+    pub(super) trace: u64,
+    pub(super) time: i64,
+}
+
+/// The reports of one group.
+#[derive(Debug)]
+pub(super) struct Tally {
+    pub(super) service: ServiceId,
+    /// Its type as log records and as spans write it; `None` if they have not reported it.
+    pub(super) types: [Option<Box<str>>; 2],
+    /// For a group without a frame, the fixed words of its message.
+    pub(super) shape: Box<str>,
+    pub(super) frame: Option<Frame>,
+    pub(super) reports: Vec<Report>,
+    /// Each with the time of its first report.
+    pub(super) versions: HashMap<Box<str>, i64, TextHash>,
+    /// The names of the failed spans that it was recorded on.
+    pub(super) failed_operations: BTreeSet<Box<str>>,
+    /// It was logged as an error.
+    pub(super) is_logged_error: bool,
+    pub(super) example: ExceptionExample,
+}
+
+impl Tally {
+    pub(super) fn absorb(&mut self, other: Tally) {
+        if other.example.rank() > self.example.rank() {
+            (self.example, self.frame) = (other.example, other.frame);
+        }
+        self.types.iter_mut().zip(other.types).for_each(|(own, other)| *own = own.take().or(other));
+        self.reports.extend(other.reports);
+        for (version, time) in other.versions {
+            self.versions.entry(version).and_modify(|first| *first = time.min(*first)).or_insert(time);
+        }
+        self.failed_operations.extend(other.failed_operations);
+        self.is_logged_error |= other.is_logged_error;
+    }
+}
+
+impl ExceptionExample {
+    /// The best example is the newest one with a trace.
+    fn rank(&self) -> (bool, Timestamp) {
+        (self.trace_id.is_some(), self.time)
+    }
+}
+
+/// The groups that one worker has read, by their ids.
+#[derive(Default)]
+pub(super) struct Reader {
+    pub(super) groups: HashMap<u64, Tally, TextHash>,
+    splitter: Splitter,
+}
+
+impl ParallelAccumulator for Reader {
+    type Output = HashMap<u64, Tally, TextHash>;
+
+    fn finish(self) -> Self::Output {
+        self.groups
+    }
+}
+
+impl Accumulator for Reader {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        match columns.spans() {
+            Some(spans) => drop(spans.added(AddedAttribute::Events)),
+            None => drop(TextAttributes::of(columns.batch(), KEYS)),
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, batch) = (matches.columns(), matches.columns().batch());
+        let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events));
+        let has_exception = |row: &usize| events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")));
+        let rows: Vec<usize> = matches.rows().filter(has_exception).collect();
+        guard.spend(matches.count())?;
+        if rows.is_empty() {
+            return Ok(());
+        }
+        // Few row groups need these.
+        let (times, ..) = (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.span_ids(), columns.severity());
+        columns.spans().into_iter().for_each(|spans| _ = (spans.statuses(), columns.body()));
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        let attributes = events.is_none().then(|| TextAttributes::of(batch, KEYS));
+        for row in rows {
+            if let Some(texts) = attributes.as_ref().map(|attributes| attributes.texts(row)) {
+                guard.spend(texts[2].len())?;
+                self.note(columns, row, times[row], texts, held)?;
+            }
+            for (time, texts) in events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in) {
+                guard.spend(texts[2].len())?;
+                let texts = texts.map(json::unescaped);
+                self.note(columns, row, time.unwrap_or(times[row]), texts.each_ref().map(|text| &**text), held)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Reader {
+    fn note(
+        &mut self,
+        columns: RecordColumns<'_>,
+        row: usize,
+        time: i64,
+        [kind, message, stack]: [&str; 3],
+        held: &mut Held<'_>,
+    ) -> Result<(), Stop> {
+        if kind.is_empty() && stack.is_empty() {
+            return Ok(());
+        }
+        let stream = &columns.batch().streams()[columns.batch().stream_indexes()[row] as usize];
+        let (kind, message, stack) = (cut(kind, NAME_BYTES_MAX), cut(message, MESSAGE_BYTES_MAX), cut_stack(stack));
+        let (service, frame, trace_id) = (stream.service_id(), innermost(stack), columns.trace_id(row));
+        let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
+        let shape = if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |one| one.shape) };
+        let example = || ExceptionExample {
+            time: Timestamp(time),
+            signal: columns.signal(),
+            message: message.into(),
+            stack_trace: stack.into(),
+            trace_id,
+            span_id: columns.span_id(row),
+        };
+        let id = id_of(&service, kind, frame.as_ref(), shape);
+        if !self.groups.contains_key(&id) {
+            held.take(4 * ENTRY_BYTES + 2 * (stack.len() + message.len()) as u64)?;
+        }
+        let tally = self.groups.entry(id).or_insert_with(|| Tally {
+            service,
+            types: [None, None],
+            shape: shape.into(),
+            frame: frame.as_ref().map(Frame::owned),
+            reports: Vec::new(),
+            versions: HashMap::default(),
+            failed_operations: BTreeSet::new(),
+            is_logged_error: false,
+            example: example(),
+        });
+        if (trace_id.is_some(), Timestamp(time)) > tally.example.rank() {
+            (tally.example, tally.frame) = (example(), frame.as_ref().map(Frame::owned));
+        }
+        held.take(2 * size_of::<Report>() as u64)?;
+        tally.reports.push(Report { trace: columns.trace_ids().value(row).try_into().map_or(0, trace_key), time });
+        tally.types[usize::from(columns.signal() == Signal::Spans)].get_or_insert_with(|| kind.into());
+        if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
+            match tally.versions.get_mut(version) {
+                Some(first) => *first = time.min(*first),
+                None => held.take(ENTRY_BYTES).map(|()| _ = tally.versions.insert(version.into(), time))?,
+            }
+        }
+        match columns.spans() {
+            None => tally.is_logged_error |= Severity(columns.severity()[row]).level() >= Some(Level::Error),
+            Some(spans) if spans.status(row) == SpanStatus::Error && tally.failed_operations.len() < OPERATIONS_MAX => {
+                let name = cut(columns.line(row), NAME_BYTES_MAX);
+                tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
+            }
+            Some(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// Loggers write a type without its module, and tracers with it. Lines move between versions, so they only stand in for a function
+/// without a name.
+fn id_of(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    let place = frame.map(|frame| (frame.function, frame.file_name(), frame.line.filter(|_| frame.function.is_empty())));
+    (service, super::short_type(kind), place, shape).hash(&mut hasher);
+    hasher.finish()
+}
+
+/// The time and the escaped [`KEYS`] of each exception in the text form of a span's events.
+fn exceptions_in(events: &str) -> Vec<(Option<i64>, [&str; 3])> {
+    let mut found = Vec::new();
+    json::elements(events, &mut |event| {
+        let (mut time, mut texts) = (None, [""; 3]);
+        json::members(event, &mut |key, value| match key {
+            "time" => time = json::string(value).and_then(Timestamp::parse_rfc3339).map(|time| time.0),
+            "attributes" => {
+                json::members(value, &mut |key, value| {
+                    if let Some(number) = KEYS.iter().position(|known| *known == key) {
+                        texts[number] = json::string(value).unwrap_or(value);
+                    }
+                });
+            }
+            _ => {}
+        });
+        found.push((time, texts));
+    });
+    found
+}
+
+fn cut(text: &str, bytes_max: usize) -> &str {
+    &text[..text.floor_char_boundary(bytes_max)]
+}
+
+/// Keeps the end that has the innermost frames.
+fn cut_stack(stack: &str) -> &str {
+    match stack.starts_with("Traceback") {
+        true => &stack[stack.ceil_char_boundary(stack.len().saturating_sub(STACK_BYTES_MAX))..],
+        false => cut(stack, STACK_BYTES_MAX),
+    }
+}

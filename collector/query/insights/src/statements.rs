@@ -1,0 +1,287 @@
+//! Database statements in their normal form: how long each took, who ran it, and how often in one request.
+//!
+//! Always true:
+//! - calls, errors and times are of all spans in the range. A sampled span counts for as many as its trace state says;
+//! - a call that several spans report counts once;
+//! - the commands of caches are left out: a blocking read would always be the most expensive.
+//!
+//! Start at [`statements`]. [`callers`] has the calls per request, which come from a sample.
+
+mod callers;
+mod catalog;
+mod normal_form;
+
+use crate::findings::query_text::{equals, of_service};
+use crate::services::{Figures, Requests};
+use crate::traffic::Senders;
+use basics::{Reservation, TextHash, Timestamp};
+use catalog::{Catalog, Entry, StatementColumns, TEXT_KEYS};
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::{AddedAttribute, Filter, ServiceId, ServiceNames, SpanStatus, Stream, TimeRange, TraceId};
+use record_store::traffic::{AdjustedCount, Weight};
+use record_store::{RecordColumns, Snapshot};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// A request that runs one statement this often at the median, or twice as often at the 90th percentile, runs it in a loop.
+const N_PLUS_ONE_CALLS: u64 = 5;
+/// A longer text is not put into a query as it is.
+const EXACT_BYTES_MAX: usize = 6_000;
+
+/// The parameters of a search for statements.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StatementsRequest {
+    /// The range in which their spans began. It must have an end.
+    pub range: TimeRange,
+    /// Only those that this service ran.
+    pub service: Option<Box<str>>,
+    /// Only those at this database, such as `postgresql/shop`.
+    pub database: Option<Box<str>>,
+    /// Most statements: those with the most time.
+    pub limit: usize,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct StatementsResult {
+    /// By their total time, descending.
+    pub statements: Vec<Statement>,
+    /// How many statements there are, and their time, with those beyond the limit.
+    pub count: usize,
+    /// See `count`.
+    pub total_nanos: u64,
+    /// Their callers were counted in a sample of the requests.
+    pub is_sampled: bool,
+    /// How many spans were looked at.
+    pub scanned: u64,
+    /// Why not all spans were read.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+    _memory: Vec<Reservation>,
+}
+
+/// A statement at one database.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Statement {
+    /// Equal in all results.
+    pub id: u64,
+    /// As in the service graph; empty if the spans name none.
+    pub database: Box<str>,
+    /// With `?` for each value.
+    pub text: Box<str>,
+    /// Its calls.
+    pub figures: Figures,
+    /// The sum of their durations.
+    pub total_nanos: u64,
+    /// The services that ran it, each with its calls; the busiest first.
+    pub services: Vec<(Box<str>, u64)>,
+    /// The operations that ran it. Empty if the sample has none of them, or it ran outside requests.
+    pub callers: Vec<StatementCaller>,
+    /// The start and the trace of one of its slowest calls.
+    pub example: Option<(Timestamp, TraceId)>,
+    /// The query for its spans.
+    pub query: String,
+}
+
+/// The sampled requests of one operation that ran a statement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StatementCaller {
+    /// Its service.
+    pub service: Box<str>,
+    /// The name of the requests' spans; empty for rare names.
+    pub operation: Box<str>,
+    /// How many there were.
+    pub requests: u64,
+    /// How often they ran it together.
+    pub calls: u64,
+    /// How often one of them ran it, at the median.
+    pub calls_p50: u64,
+    /// The same at the 90th percentile.
+    pub calls_p90: u64,
+}
+
+impl StatementCaller {
+    /// Whether it runs the statement once for each item of a list, where one statement could read them all.
+    pub fn is_n_plus_one(&self) -> bool {
+        self.calls_p50 >= N_PLUS_ONE_CALLS || self.calls_p90 >= 2 * N_PLUS_ONE_CALLS
+    }
+}
+
+/// Groups the spans that have a statement.
+pub fn statements(
+    snapshot: &Snapshot,
+    request: &StatementsRequest,
+    guard: &QueryGuard,
+) -> Result<StatementsResult, QueryError> {
+    let filter = request.service.as_deref().map_or(Filter::All, crate::of_service);
+    let scan = scan_all(snapshot, &filter, request.range, guard, || Ok(Reader::default()))?;
+    let mut all: HashMap<u64, (Entry, Tally), TextHash> = HashMap::default();
+    for (entry, tally) in scan.outputs.into_iter().flatten() {
+        if let Some((known, total)) = all.get_mut(&entry.id) {
+            known.absorb(&entry);
+            total.absorb(tally);
+        } else if request.database.as_ref().is_none_or(|wanted| *wanted == entry.database) {
+            all.insert(entry.id, (entry, tally));
+        }
+    }
+    let mut all: Vec<(Entry, Tally)> = all.into_values().collect();
+    all.sort_by_key(|(entry, tally)| (Reverse(tally.nanos.rounded()), entry.id));
+    let names = Senders::of(snapshot, request.range, guard).names;
+    let mut result = StatementsResult {
+        statements: all.iter().take(request.limit).map(|one| statement_of(one, &all, &names, request)).collect(),
+        count: all.len(),
+        total_nanos: all.iter().fold(0, |sum, (_, tally)| tally.nanos.rounded().saturating_add(sum)),
+        is_sampled: false,
+        scanned: scan.scanned,
+        cut_short: scan.cut_short,
+        work: scan.work,
+        _memory: scan.memory,
+    };
+    let times = all.iter().map(|(_, tally)| tally.times).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+    if let Some((first, last)) = times {
+        // A request begins before its first statement.
+        let start = Timestamp(first).saturating_sub(REQUEST_LEAD).max(request.range.start);
+        let range = TimeRange { start, end: Timestamp(last.saturating_add(1)) };
+        let spans = spans_within(snapshot, range);
+        result.is_sampled = !callers::add_callers(&mut result.statements, (snapshot, &names), (range, spans), guard)?;
+    }
+    Ok(result)
+}
+
+/// How long before the first statement of a range requests are looked for.
+const REQUEST_LEAD: std::time::Duration = std::time::Duration::from_secs(10);
+
+/// Estimates the spans of a range, as if those of each part were spread evenly.
+fn spans_within(snapshot: &Snapshot, range: TimeRange) -> u64 {
+    let parts = snapshot.parts().iter().map(|part| (part.time_range(), part.entry().records));
+    let batches = snapshot.batches().iter().map(|batch| (batch.time_range(), batch.len() as u64));
+    let nanos = |times: TimeRange| times.end.since(times.start).as_nanos();
+    let share = |(times, spans): (TimeRange, u64)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1);
+    parts.chain(batches).map(share).sum::<u128>().try_into().unwrap_or(u64::MAX)
+}
+
+fn statement_of(
+    (entry, tally): &(Entry, Tally),
+    all: &[(Entry, Tally)],
+    names: &ServiceNames,
+    request: &StatementsRequest,
+) -> Statement {
+    let mut by_label: BTreeMap<Box<str>, AdjustedCount> = BTreeMap::new();
+    tally.services.iter().for_each(|(id, calls)| *by_label.entry(names.label(id)).or_default() += *calls);
+    let mut services: Vec<(Box<str>, u64)> = by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
+    services.sort_by_key(|(_, calls)| Reverse(*calls));
+    let of_key = |key: &str| match entry.is_varied || entry.sent_text().len() > EXACT_BYTES_MAX {
+        true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
+        false => equals(key, entry.sent_text()),
+    };
+    let ways: Vec<String> = TEXT_KEYS.into_iter().zip(entry.uses_key).filter(|(_, is_used)| *is_used).map(|(key, _)| of_key(key)).collect();
+    let mut conditions: Vec<String> = request.service.as_deref().map(of_service).into_iter().collect();
+    conditions.push(if ways.len() == 1 { ways.concat() } else { format!("({})", ways.join(" OR ")) });
+    let is_shared = request.database.is_some() || all.iter().any(|(other, _)| other.id != entry.id && other.text == entry.text);
+    let namespace = entry.namespace().filter(|_| is_shared);
+    conditions.extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
+    conditions.push(format!("NOT {}:*", AddedAttribute::Uncounted.key()));
+    Statement {
+        id: entry.id,
+        database: entry.database.clone(),
+        text: entry.text.clone(),
+        figures: tally.calls.figures(),
+        total_nanos: tally.nanos.rounded(),
+        services,
+        callers: Vec::new(),
+        example: tally.slowest.and_then(|(_, time, trace_id)| Some((Timestamp(time), trace_id?))),
+        query: conditions.join(" "),
+    }
+}
+
+/// The calls of one statement.
+struct Tally {
+    calls: Requests,
+    nanos: AdjustedCount,
+    /// The first and the last start.
+    times: (i64, i64),
+    services: Vec<(Arc<ServiceId>, AdjustedCount)>,
+    /// Its duration, its start and its trace.
+    slowest: Option<(i64, i64, Option<TraceId>)>,
+}
+
+impl Tally {
+    fn absorb(&mut self, other: Tally) {
+        self.calls.and(&other.calls);
+        self.nanos += other.nanos;
+        self.times = (self.times.0.min(other.times.0), self.times.1.max(other.times.1));
+        self.services.extend(other.services);
+        self.slowest = self.slowest.into_iter().chain(other.slowest).max_by_key(|(nanos, time, _)| (*nanos, *time));
+    }
+}
+
+#[derive(Default)]
+struct Reader {
+    catalog: Catalog,
+    /// By the numbers of the catalog.
+    tallies: Vec<Tally>,
+    /// By the address of the stream, which is kept so that the address is not reused.
+    senders: HashMap<usize, (Arc<Stream>, Arc<ServiceId>), TextHash>,
+    services: HashMap<ServiceId, Arc<ServiceId>, TextHash>,
+}
+
+impl ParallelAccumulator for Reader {
+    type Output = Vec<(Entry, Tally)>;
+
+    fn finish(self) -> Self::Output {
+        self.catalog.entries.into_iter().zip(self.tallies).collect()
+    }
+}
+
+impl Accumulator for Reader {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        let Some(spans) = columns.spans() else { return };
+        StatementColumns::of(columns);
+        _ = (columns.batch().times(), columns.batch().stream_indexes(), spans.durations(), spans.statuses());
+        spans.added(AddedAttribute::TraceState);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, batch) = (matches.columns(), matches.columns().batch());
+        let Some(spans) = columns.spans() else { return Ok(()) };
+        guard.spend(matches.count() * 64)?;
+        let (statements, trace_states) = (StatementColumns::of(columns), spans.added(AddedAttribute::TraceState));
+        let (times, durations, statuses) = (batch.times(), spans.durations(), spans.statuses());
+        let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
+        for row in matches.rows() {
+            let Some(number) = self.catalog.number_of(&statements, row, held)? else { continue };
+            let (time, nanos, weight) = (times[row], durations[row].max(0), trace_states.text(row).map_or(Weight::ONE, Weight::of));
+            if number == self.tallies.len() {
+                let (calls, nanos) = Default::default();
+                self.tallies.push(Tally { calls, nanos, times: (time, time), services: Vec::new(), slowest: None });
+            }
+            let (tally, stream) = (&mut self.tallies[number], &streams[stream_indexes[row] as usize]);
+            let mut more = tally.calls.add_weighted(nanos, weight, statuses[row] == SpanStatus::Error.number());
+            tally.nanos += weight.times(nanos.unsigned_abs());
+            tally.times = (tally.times.0.min(time), tally.times.1.max(time));
+            // Ids do not compress, so their column is read only in the few row groups that have a clearly slower call.
+            if tally.slowest.is_none_or(|(slowest, ..)| nanos > slowest.saturating_add(slowest / 4)) {
+                tally.slowest = Some((nanos, time, columns.trace_id(row).filter(|_| !matches.is_damaged())));
+            }
+            let (_, service) = self.senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| {
+                more += 4 * ENTRY_BYTES;
+                let known = self.services.entry(stream.service_id()).or_insert_with_key(|id| Arc::new(id.clone()));
+                (stream.clone(), known.clone())
+            });
+            match tally.services.iter_mut().find(|(known, _)| Arc::ptr_eq(known, service)) {
+                Some((_, calls)) => *calls += weight.times(1),
+                None => tally.services.push((service.clone(), weight.times(1))),
+            }
+            if more > 0 {
+                held.take(more)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,37 @@
+//! Reads attributes that hold text, without copying them.
+
+use engine::{AttributeColumn, Batch, RestColumn};
+use model::ValueKind;
+
+/// The columns of a batch that hold some attributes.
+pub(crate) struct TextAttributes<'a, const N: usize> {
+    keys: [&'static str; N],
+    /// Each with the index of its key.
+    typed: Vec<(usize, AttributeColumn<'a>)>,
+    rest: RestColumn<'a>,
+}
+
+impl<'a, const N: usize> TextAttributes<'a, N> {
+    /// Reads the columns.
+    pub(crate) fn of(batch: &'a Batch, keys: [&'static str; N]) -> TextAttributes<'a, N> {
+        let columns = |(number, key): (usize, &'static str)| batch.attribute_columns(key).map(move |one| (number, one));
+        TextAttributes { keys, typed: keys.into_iter().enumerate().flat_map(columns).collect(), rest: batch.rest() }
+    }
+
+    /// The text of each attribute of a record; empty where it has none.
+    pub(crate) fn texts(&self, row: usize) -> [&'a str; N] {
+        let mut found = [""; N];
+        for (number, column) in self.typed.iter().filter(|(_, column)| column.is_present(row)) {
+            if let AttributeColumn::Str(texts) = column {
+                found[*number] = texts.value(row);
+            }
+        }
+        for entry in self.rest.entries(row).filter(|entry| self.rest.kind(*entry) == ValueKind::Str) {
+            let number = self.keys.iter().position(|key| *key == self.rest.key(entry));
+            if let Some(number) = number.filter(|number| found[*number].is_empty()) {
+                found[number] = self.rest.text(entry);
+            }
+        }
+        found
+    }
+}

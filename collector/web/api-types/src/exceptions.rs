@@ -1,0 +1,78 @@
+//! Exceptions in groups.
+
+use crate::range::Range;
+use crate::stats::Effort;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::json::Time;
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Exceptions {
+    /// The most frequent first. New groups are listed even beyond `limit`, up to as many again.
+    pub groups: Vec<ExceptionGroup>,
+    /// The number of all groups.
+    pub total: usize,
+    /// The start of the first bucket of each `trend`.
+    pub trend_start: Time,
+    /// The width of a bucket.
+    pub interval_ms: f64,
+    /// The start of the time that was read, which is before the range if there is older data.
+    pub known_from: Time,
+    pub range: Range,
+    #[serde(flatten)]
+    pub effort: Effort,
+}
+
+/// The exceptions of one service that have the same type and the same innermost application frame.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ExceptionGroup {
+    /// Equal in all responses of one version.
+    pub id: String,
+    pub service: Box<str>,
+    /// Empty if no sender names it.
+    #[serde(rename = "type")]
+    pub kind: Box<str>,
+    /// Such as `KeyError in price (views.py)`.
+    pub title: String,
+    /// Null without a stack trace. Such exceptions are grouped by the fixed words of their messages.
+    pub frame: Option<StackFrame>,
+    /// Occurrences in the range. Reports in one trace that are at most a second apart count once.
+    pub count: usize,
+    /// The occurrences in each bucket.
+    pub trend: Vec<u64>,
+    /// The first occurrence since `known_from`.
+    pub first_seen: Time,
+    pub last_seen: Time,
+    /// It began in the range, after a time without it that is too long to be chance.
+    pub is_new: bool,
+    /// The values of `service.version`, in the order in which they first threw it.
+    pub versions: Vec<Box<str>>,
+    pub example: ExceptionExample,
+    /// Finds the log records of this type whose stack trace mentions the frame; null if it was not logged.
+    pub q_logs: Option<String>,
+    /// The same for spans.
+    pub q_spans: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct StackFrame {
+    /// Empty for an anonymous function.
+    pub function: Box<str>,
+    pub file: Box<str>,
+    pub line: Option<u32>,
+    /// False if the stack trace has only frames of libraries; this is then the innermost one.
+    pub is_application: bool,
+    /// The index of its line in the example's stack trace, from 0.
+    pub stack_line: usize,
+}
+
+/// The newest occurrence that has a trace, or else the newest.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ExceptionExample {
+    pub time: Time,
+    pub message: Box<str>,
+    /// Up to 64 KiB; empty without one.
+    pub stack_trace: Box<str>,
+    pub trace_id: Option<String>,
+    pub span_id: Option<String>,
+}

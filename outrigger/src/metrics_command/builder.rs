@@ -1,0 +1,43 @@
+//! Writes the PromQL for a metric that is filtered and split by labels, with the function that suits its type.
+
+use crate::connection::Connection;
+use crate::failure::Failure;
+use crate::traces_command::get;
+use serde_json::Value;
+
+/// Gauges with these words in their names are averaged, since their sum means nothing.
+const AVERAGED: [&str; 7] = ["_ratio", "_percent", "utilization", "_celsius", "_age_", "_timestamp_", "_time_seconds"];
+
+/// Parses `LABEL=VALUE` or `LABEL!=VALUE` into a matcher.
+pub(super) fn matcher(text: &str) -> Result<String, String> {
+    let (label, value) = text.split_once('=').ok_or("expected LABEL=VALUE or LABEL!=VALUE, such as job=shop")?;
+    let (label, operator) = label.strip_suffix('!').map_or((label, "="), |label| (label, "!="));
+    Ok(format!("{label}{operator}{}", Value::from(value)))
+}
+
+/// Looks up the type of a metric, and writes its query.
+pub(super) async fn query(connection: &Connection, name: &str, matchers: &[String], by: &[String]) -> Result<String, Failure> {
+    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte)) {
+        return Err(Failure::usage("--where and --by need the name of a metric, as `outrigger metrics` lists it".to_owned()));
+    }
+    let metadata = get(connection, "/api/v1/metadata", &[("metric", name.to_owned())], "").await?;
+    Ok(written(name, metadata["data"][name][0]["type"].as_str().unwrap_or_default(), matchers, by))
+}
+
+fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String {
+    let filter = if matchers.is_empty() { String::new() } else { format!("{{{}}}", matchers.join(", ")) };
+    let grouping = |labels: &[String]| if labels.is_empty() { String::new() } else { format!(" by ({}) ", labels.join(", ")) };
+    let rate = |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[5m]))", grouping(labels));
+    match kind {
+        "histogram" => format!("histogram_quantile(0.95, {})", rate("_bucket", &[by, &["le".to_owned()]].concat())),
+        "summary" => format!("{} / {}", rate("_sum", by), rate("_count", by)),
+        "counter" => rate("", by),
+        _ if kind != "gauge" && ["_total", "_count", "_sum"].iter().any(|suffix| name.ends_with(suffix)) => rate("", by),
+        _ if by.is_empty() => format!("{name}{filter}"),
+        _ if AVERAGED.iter().any(|word| name.contains(word)) => format!("avg{}({name}{filter})", grouping(by)),
+        _ => format!("sum{}({name}{filter})", grouping(by)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

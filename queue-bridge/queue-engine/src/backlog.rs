@@ -1,0 +1,64 @@
+//! Shows the messages that a subscription has not settled, without leasing any.
+
+use crate::administration::PageSize;
+use crate::deferred::Cause;
+use crate::engine::{Engine, SubscriptionRef};
+use crate::error::QueueError;
+use crate::limits::LOOKED_AT_ONCE;
+use crate::message::Message;
+use crate::open_message::OpenState;
+use std::collections::BTreeMap;
+
+/// A message that is neither settled nor a dead letter.
+#[derive(Debug, Clone)]
+pub struct Unsettled {
+    /// The message.
+    pub message: Message,
+    /// A consumer has it.
+    pub is_leased: bool,
+    /// How often it was tried.
+    pub attempts: u32,
+}
+
+impl Engine {
+    /// The oldest unsettled messages of a subscription. Blocks on the disk.
+    ///
+    /// With a filter, only a limited number of messages are tested, so the list may end early.
+    ///
+    /// # Errors
+    /// When there is no such subscription, or the disk fails.
+    pub fn peek(&self, of: SubscriptionRef<'_>, most: PageSize) -> Result<Vec<Unsettled>, QueueError> {
+        let now = self.shared.now();
+        let (topic, mut next, filter, mut behind) = {
+            let state = self.shared.lock();
+            let found = state.subscriptions.get(&state.subscription_id(&of)?);
+            let found = found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))?;
+            let open = found.alive().iter().take(most.messages);
+            let open = open.map(|(sequence, one)| (*sequence, (one.state == OpenState::Leased && one.due > now.steady, one.attempts)));
+            let deferred = Cause::ALL.into_iter().flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(most.messages));
+            let behind: BTreeMap<u64, (bool, u32)> = deferred.map(|sequence| (sequence, (false, 0))).chain(open).collect();
+            (found.topic, found.next, found.settings.filter.clone(), behind)
+        };
+        let (mut messages, mut bytes) = (Vec::new(), 0);
+        for _ in 0..most.messages + LOOKED_AT_ONCE {
+            if messages.len() >= most.messages || bytes >= most.bytes {
+                break;
+            }
+            let taken = behind.pop_first();
+            let Some(message) = self.fetch_from(topic, taken.map_or(next, |(sequence, _)| sequence))? else { break };
+            let is_due = match taken {
+                Some((sequence, _)) => message.sequence() == sequence,
+                None => {
+                    next = message.sequence() + 1;
+                    !message.is_expired(now) && filter.as_ref().is_none_or(|filter| filter.matches(&message))
+                }
+            };
+            if is_due {
+                let (is_leased, attempts) = taken.map_or((false, 0), |(_, state)| state);
+                bytes += message.bytes().len() as u64;
+                messages.push(Unsettled { message, is_leased, attempts });
+            }
+        }
+        Ok(messages)
+    }
+}

@@ -1,0 +1,98 @@
+//! Shows and purges the messages that a subscription has not settled.
+
+use crate::api_error::ApiError;
+use crate::dead_letters::Changed;
+use crate::limits::PAGE_BYTES_MAX;
+use crate::message_json::{MessageBody, MessageFields};
+use crate::responses;
+use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
+use crate::topics::PageParams;
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
+use axum::response::Response;
+use axum::{Extension, Json};
+use http::Method;
+use queue_backend::Capability;
+use queue_engine::{PageSize, Unsettled};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::Caller;
+use service::telemetry::AUDIT_TARGET;
+
+/// The oldest messages that are neither settled nor dead letters.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct Backlog<M = UnsettledBody> {
+    /// The oldest first.
+    pub messages: Vec<M>,
+    /// Which messages this backend cannot show; absent if it shows all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limitation: Option<String>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "UnsettledMessage")]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct UnsettledBody<M = MessageFields> {
+    /// A consumer has leased it.
+    pub is_in_flight: bool,
+    /// Delivery attempts so far.
+    pub attempts: u32,
+    #[serde(flatten)]
+    pub message: M,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PeekParams {
+    /// Maximum number of messages: up to 1,000, and 100 by default.
+    limit: Option<usize>,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_subscription(Method::GET, "/messages", "List unsettled messages without leasing them")
+        .named("messages", "peek_messages")
+        .query::<PeekParams>()
+        .json::<Backlog>(200, "The messages.");
+    routes.add(operation.errors(READ_ERRORS), peek);
+
+    let operation = on_subscription(Method::POST, "/purge", "Drop all unsettled messages of a subscription")
+        .named("subscriptions", "purge_subscription")
+        .description("Leases end. Dead letters and other subscriptions keep their messages.")
+        .json::<Changed>(200, "The depth of the subscription just before.");
+    routes.add(operation.errors(WRITE_ERRORS), purge);
+}
+
+/// `GET …/subscriptions/{subscription}/messages`.
+async fn peek(
+    State(state): State<ApiState>,
+    target: Target,
+    params: Result<Query<PeekParams>, QueryRejection>,
+) -> Result<Response, ApiError> {
+    let (_, limit) = PageParams::read(params.map(|Query(PeekParams { limit })| Query(PageParams { from: 0, limit })))?;
+    let share = state.shares.of(&target.tenant);
+    let _turn = share.page_turn().await;
+    let found = state.backend.peek(target.subscription(), PageSize { messages: limit, bytes: PAGE_BYTES_MAX }).await?;
+    let bytes = found.iter().map(|one| one.message.stored_len() as u64).sum();
+    let body_of = |Unsettled { message, is_leased, attempts }| UnsettledBody {
+        is_in_flight: is_leased,
+        attempts,
+        message: MessageBody(message),
+    };
+    let limitation = Some(state.backend.kind().support(Capability::Peeking).note()).filter(|note| !note.is_empty());
+    let backlog = Backlog { messages: found.into_iter().map(body_of).collect(), limitation: limitation.map(str::to_owned) };
+    responses::json(&share.responses, bytes, backlog).await
+}
+
+/// `POST …/purge`.
+async fn purge(
+    State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
+    target: Target,
+) -> Result<Json<Changed>, ApiError> {
+    let of = target.subscription();
+    let depth = state.backend.subscription(of).await?.depth;
+    state.backend.purge(of).await?;
+    let (tenant, topic, subscription) = (of.tenant.as_str(), of.topic.as_str(), of.subscription.as_str());
+    tracing::info!(target: AUDIT_TARGET, tenant, caller = &*caller.name, topic, subscription, depth, "subscription purged");
+    Ok(Json(Changed { count: usize::try_from(depth).unwrap_or(usize::MAX), ttl_removed: None }))
+}

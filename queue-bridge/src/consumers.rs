@@ -1,0 +1,106 @@
+//! Remembers who has pulled from each subscription lately.
+//!
+//! A consumer has no connection of its own, so it is known by its token, its address and its `User-Agent`. The owner of a
+//! subscription keeps its list, in memory.
+
+use crate::api_error::ApiError;
+use crate::limits::{CONSUMER_KEPT, CONSUMER_TEXT_BYTES_MAX, CONSUMERS_MAX};
+use crate::routes::{ApiState, READ_ERRORS, Routes, Target, on_subscription};
+use axum::Json;
+use axum::extract::State;
+use basics::Timestamp;
+use http::{HeaderMap, Method, header};
+use parking_lot::Mutex;
+use queue_engine::{SubscriptionId, SubscriptionRef};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::{Caller, Proof};
+use std::collections::HashMap;
+
+/// Who pulls.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct ConsumerId {
+    /// The name of its token or certificate; empty without one.
+    pub name: String,
+    /// Its IP address, or that of a load balancer.
+    pub address: String,
+    /// Its `User-Agent`.
+    pub user_agent: String,
+}
+
+impl ConsumerId {
+    pub(crate) fn of(caller: &Caller, headers: &HeaderMap) -> ConsumerId {
+        let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+        ConsumerId {
+            name: if caller.proof == Proof::None { String::new() } else { caller.name.to_string() },
+            address: caller.peer.ip().to_string(),
+            user_agent: agent[..agent.len().min(CONSUMER_TEXT_BYTES_MAX)].to_owned(),
+        }
+    }
+}
+
+/// The consumers of a subscription.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ConsumerList {
+    /// Those that have pulled in the last hour, the latest first. Webhooks and native clients of a broker are not listed.
+    pub consumers: Vec<ConsumerBody>,
+}
+
+/// One or more processes that look alike.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Consumer")]
+pub struct ConsumerBody {
+    /// Who it is.
+    #[serde(flatten)]
+    pub id: ConsumerId,
+    /// The time since its last pull began or ended. A pull waits for up to 30 seconds.
+    pub idle_ms: u64,
+    /// The messages that it has received since it was first listed.
+    pub delivered: u64,
+}
+
+/// For each subscription and consumer, the time of its last pull and its deliveries.
+#[derive(Default)]
+pub(crate) struct Consumers(Mutex<HashMap<(SubscriptionId, ConsumerId), (Timestamp, u64)>>);
+
+impl Consumers {
+    pub(crate) fn note(&self, key: &(SubscriptionId, ConsumerId), delivered: usize, now: Timestamp) {
+        let mut all = self.0.lock();
+        if let Some((last, count)) = all.get_mut(key) {
+            (*last, *count) = (now, *count + delivered as u64);
+            return;
+        }
+        if all.len() >= CONSUMERS_MAX {
+            let mut times: Vec<Timestamp> = all.values().map(|(last, _)| *last).collect();
+            let (_, median, _) = times.select_nth_unstable(CONSUMERS_MAX / 2);
+            all.retain(|_, (last, _)| last > median);
+        }
+        all.insert(key.clone(), (now, delivered as u64));
+    }
+
+    fn of(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
+        let (wanted, all) = (subscription.to_id(), self.0.lock());
+        let own = all.iter().filter(|((id, _), (last, _))| *id == wanted && now.since(*last) < CONSUMER_KEPT);
+        let body_of = |((_, id), (last, delivered)): (&(_, ConsumerId), &(Timestamp, u64))| ConsumerBody {
+            id: id.clone(),
+            idle_ms: u64::try_from(now.since(*last).as_millis()).unwrap_or(u64::MAX),
+            delivered: *delivered,
+        };
+        let mut consumers: Vec<ConsumerBody> = own.map(body_of).collect();
+        consumers.sort_by_key(|consumer| consumer.idle_ms);
+        consumers
+    }
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = on_subscription(Method::GET, "/consumers", "List the consumers of a subscription")
+        .named("subscriptions", "list_consumers")
+        .json::<ConsumerList>(200, "The consumers.");
+    routes.add(operation.errors(READ_ERRORS), list);
+}
+
+/// `GET …/consumers`.
+async fn list(State(state): State<ApiState>, target: Target) -> Result<Json<ConsumerList>, ApiError> {
+    state.backend.subscription(target.subscription()).await?;
+    Ok(Json(ConsumerList { consumers: state.consumers.of(target.subscription(), state.clock.now()) }))
+}
