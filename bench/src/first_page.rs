@@ -4,8 +4,8 @@
 //! 1. The spans of 60 services and a gateway ([`traces`]) and their log records ([`logs`]) are sent, for the last hour
 //!    and some minutes before it. One service fails during the last 20 minutes.
 //! 2. The collector is left alone until its seals and merges are done.
-//! 3. Findings, graph, services and patterns of the last hour are queried several times. Every count in the responses is
-//!    compared with that of the generator.
+//! 3. Findings, graph, services, patterns, exceptions and statements of the last hour are queried several times. The counts of
+//!    requests, calls, patterns and exceptions are compared with those of the generator.
 //!
 //! With `--before BINARY` an earlier build is measured first. Its responses are not checked.
 //!
@@ -45,12 +45,16 @@ const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
 
 /// The web UI's queries, each with its parameters besides the range.
-const QUERIES: [(&str, &str); 4] = [
+const QUERIES: [(&str, &str); 6] = [
     ("fleet_findings_ms", "/api/v1/findings?tz=UTC"),
     ("fleet_graph_ms", "/api/v1/services/graph?tz=UTC"),
     ("fleet_services_ms", "/api/v1/services?tz=UTC"),
     ("fleet_patterns_ms", "/api/v1/logs/patterns?tz=UTC&limit=100&interval=1m"),
+    ("fleet_exceptions_ms", "/api/v1/exceptions?tz=UTC"),
+    ("fleet_statements_ms", "/api/v1/statements?tz=UTC"),
 ];
+/// An earlier build may lack the others.
+const QUERIES_OF_ALL_BUILDS: usize = 4;
 
 /// What one build took and answered.
 struct Measured {
@@ -91,6 +95,7 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
         check_graph(&responses[1], &traces),
         same("services", &counts_of(&responses[2]["services"], &["service"]), &traces.known.requests),
         logs.check_patterns(&responses[3]),
+        check_exceptions(&responses[4], &traces),
     ];
     let errors: Vec<String> = checks.into_iter().filter_map(|check| Some(check.err()?.to_string())).collect();
     if !errors.is_empty() {
@@ -106,7 +111,9 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
     let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
     let (mut figures, mut responses, mut medians) = (Vec::new(), Vec::new(), Vec::new());
     let mut client = QueryClient::connect(process.web)?;
-    for (name, path) in QUERIES {
+    for (name, path) in
+        QUERIES.into_iter().take(if plan.binary.is_some() { QUERIES_OF_ALL_BUILDS } else { QUERIES.len() })
+    {
         run.phase(name, &process);
         let mut calls = 0;
         let mut ask = |repeats: u32| -> io::Result<(Duration, Value)> {
@@ -152,6 +159,19 @@ fn check_findings(response: &Value) -> io::Result<()> {
             false => Err(io::Error::other(format!("the {kind} of the findings name {services:?}, but not {failing}"))),
         }
     })
+}
+
+/// Each failed request of the failing service has one exception.
+fn check_exceptions(response: &Value, traces: &FleetTraces) -> io::Result<()> {
+    let is_failing = |group: &&Value| group["service"] == service_name(FAILING);
+    let counted: u64 =
+        list(&response["groups"]).iter().filter(is_failing).filter_map(|group| group["count"].as_u64()).sum();
+    let [_, failed] = traces.known.requests[&vec![service_name(FAILING)]];
+    // The requests of one trace that throw in the same place within a second count once.
+    match (failed * 9 / 10..=failed).contains(&counted) {
+        true => Ok(()),
+        false => Err(io::Error::other(format!("{failed} requests have thrown, but the groups count {counted}"))),
+    }
 }
 
 fn check_graph(response: &Value, traces: &FleetTraces) -> io::Result<()> {

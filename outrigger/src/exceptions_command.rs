@@ -43,7 +43,8 @@ pub(crate) async fn run(args: ExceptionsArgs) -> Result<(), Failure> {
     let json = get(&args.connection.resolve(), "/api/v1/exceptions", &parameters, "").await?;
     let Exceptions { groups, total, .. } = decode(&json)?;
     if let Some(id) = &args.id {
-        let message = format!("no exception with the id {id:?} in this time range; list them with `outrigger exceptions`");
+        let message =
+            format!("no exception with the id {id:?} in this time range; list them with `outrigger exceptions`");
         let group = groups.iter().find(|group| group.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
         return print(&json, false, |_| details(group));
     }
@@ -65,7 +66,11 @@ fn table(groups: &[ExceptionGroup]) -> String {
         let id = group.id.chars().take(SHOWN_ID_LENGTH).collect();
         [id, group.count.to_string(), second(group.last_seen), group.service.to_string(), title]
     });
-    Table::new(rows).header(["id", "count", "last seen", "service", "exception"]).align_right([1]).fit(columns()).to_string()
+    Table::new(rows)
+        .header(["id", "count", "last seen", "service", "exception"])
+        .align_right([1])
+        .fit(columns())
+        .to_string()
 }
 
 fn details(group: &ExceptionGroup) -> String {
@@ -79,13 +84,18 @@ fn details(group: &ExceptionGroup) -> String {
         ("message", example.message.to_string()),
     ];
     rows.retain(|(_, value)| !value.is_empty());
-    let mut text = format!("{}\n{}\n", escaped(&group.title), Table::new(rows.iter().map(|(name, value)| [*name, value])).indent(2));
+    let mut text = format!(
+        "{}\n{}\n",
+        escaped(&group.title),
+        Table::new(rows.iter().map(|(name, value)| [*name, value])).indent(2)
+    );
     for (number, line) in example.stack_trace.lines().enumerate() {
         let is_thrown_here = group.frame.as_ref().is_some_and(|frame| frame.stack_line == number);
         text += &format!("{} {}\n", if is_thrown_here { '>' } else { ' ' }, escaped(&line.replace('\t', "    ")));
     }
     let searches = [("logs", &group.q_logs), ("traces", &group.q_spans)];
-    let searches = searches.into_iter().filter_map(|(name, query)| Some(format!("{name} {}", quoted(&escaped(query.as_ref()?)))));
+    let searches =
+        searches.into_iter().filter_map(|(name, query)| Some(format!("{name} {}", quoted(&escaped(query.as_ref()?)))));
     let commands = example.trace_id.iter().map(|id| format!("trace {}", escaped(id))).chain(searches);
     commands.fold(text + "\n", |text, command| format!("{text}outrigger {command}\n"))
 }

@@ -12,9 +12,9 @@ use crate::logs_command::client::{decode, encoded};
 use crate::logs_command::view::escaped;
 use crate::plural::counted;
 use client::{Call, QueueClient};
-use queue_bridge::api_types::{Backlog, ConsumerList, SubscriptionBody, 
-    Changed, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Retaken, RouteList, Stored,
-    TopicBody, Topics,
+use queue_bridge::api_types::{
+    Backlog, Changed, ConsumerList, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Retaken,
+    RouteList, Stored, SubscriptionBody, TopicBody, Topics,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -394,7 +394,10 @@ async fn purge(PurgeArgs { yes, of }: PurgeArgs) -> Result<(), Failure> {
     let (client, path) = (of.connection.client()?, of_subscription(&of.topic, &of.subscription));
     if !yes {
         let SubscriptionBody { depth, .. } = client.call(Call::get(&path)).await?;
-        return Err(Failure::usage(format!("this would drop {} for good; add --yes to do it", counted(depth, "message"))));
+        return Err(Failure::usage(format!(
+            "this would drop {} for good; add --yes to do it",
+            counted(depth, "message")
+        )));
     }
     let Changed { count, .. } = client.call(Call::post(format!("{path}/purge"), &json!({}))).await?;
     print(&format!("{} dropped\n", counted(count, "message"))).map(drop)

@@ -43,7 +43,8 @@ pub(crate) async fn run(args: StatementsArgs) -> Result<(), Failure> {
     let json = get(&args.connection.resolve(), "/api/v1/statements", &parameters, "").await?;
     let Statements { statements, total, is_sampled, .. } = decode(&json)?;
     if let Some(id) = &args.id {
-        let message = format!("no statement with the id {id:?} in this time range; list them with `outrigger statements`");
+        let message =
+            format!("no statement with the id {id:?} in this time range; list them with `outrigger statements`");
         let statement = statements.iter().find(|one| one.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
         return print(&json, false, |_| details(statement, if is_sampled { "sampled requests" } else { "requests" }));
     }
@@ -61,7 +62,12 @@ fn table(statements: &[Statement]) -> String {
         return String::new();
     }
     let rows = statements.iter().map(|one| {
-        let most = one.callers.iter().map(|caller| caller.calls_p50).max().map_or_else(|| "-".to_owned(), |calls| calls.to_string());
+        let most = one
+            .callers
+            .iter()
+            .map(|caller| caller.calls_p50)
+            .max()
+            .map_or_else(|| "-".to_owned(), |calls| calls.to_string());
         [
             one.id.chars().take(SHOWN_ID_LENGTH).collect(),
             duration(i64::try_from(one.total_nano).ok()),
@@ -86,7 +92,8 @@ fn details(one: &Statement, requests: &str) -> String {
         ("calls", format!("{} ({} failed)", one.calls, one.errors)),
         ("time", format!("{total} in total, p50 {}, p95 {p95}", duration(one.p50_nano))),
     ];
-    let mut text = format!("{}\n{}\n", escaped(&one.text), Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2));
+    let mut text =
+        format!("{}\n{}\n", escaped(&one.text), Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2));
     let callers = one.callers.iter().map(|caller| {
         let [count, p50, p90] = [caller.requests, caller.calls_p50, caller.calls_p90].map(|number| number.to_string());
         let mark = if caller.is_n_plus_one { "N+1" } else { "" };

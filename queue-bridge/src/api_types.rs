@@ -3,8 +3,8 @@
 //! Type parameters let the server write data without copying it, and a client keep it as raw JSON.
 
 pub use crate::backlog::{Backlog, UnsettledBody};
-pub use crate::consumers::{ConsumerBody, ConsumerId, ConsumerList};
 pub use crate::broker_routes::{Retaken, RouteList};
+pub use crate::consumers::{ConsumerBody, ConsumerId, ConsumerList};
 pub use crate::dead_letters::{Changed, DeadLetterBody, DeadLetters};
 pub use crate::message_json::MessageFields;
 pub use crate::publish::Stored;

@@ -79,7 +79,8 @@ async fn peek(
         message: MessageBody(message),
     };
     let limitation = Some(state.backend.kind().support(Capability::Peeking).note()).filter(|note| !note.is_empty());
-    let backlog = Backlog { messages: found.into_iter().map(body_of).collect(), limitation: limitation.map(str::to_owned) };
+    let backlog =
+        Backlog { messages: found.into_iter().map(body_of).collect(), limitation: limitation.map(str::to_owned) };
     responses::json(&share.responses, bytes, backlog).await
 }
 

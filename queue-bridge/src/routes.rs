@@ -5,10 +5,10 @@
 //! it is settled.
 
 use crate::api_error::ApiError;
+use crate::consumers::{self, Consumers};
 use crate::limits::WAITING_PULLS_MAX;
 use crate::replicas::{Forwarder, Routed};
 use crate::tenant_shares::TenantShares;
-use crate::consumers::{self, Consumers};
 use crate::{backlog, broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};

@@ -55,7 +55,8 @@ fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<V
     let faults = |range: &str| api(process, &format!("/api/v1/findings?{range}"))["faults"].as_array().unwrap().clone();
     let seconds = |time: &Value| Some(basics::Timestamp::parse_rfc3339(time.as_str()?)?.0 / 1_000_000_000);
     // A full memory is the cause of an incident that has failures too. Its start depends on the steps of the range.
-    let (full, found): (Vec<Value>, Vec<Value>) = faults("since=1h").into_iter().partition(|fault| fault["kind"] == "memory");
+    let (full, found): (Vec<Value>, Vec<Value>) =
+        faults("since=1h").into_iter().partition(|fault| fault["kind"] == "memory");
     assert_eq!(full.len(), usize::from(options.contains("memory-leak")), "{full:#?}");
     assert!(full.iter().all(|cause| found.iter().any(|fault| fault["incident"] == cause["incident"])), "{full:#?}");
     assert_eq!(found.len(), ids.len(), "{found:#?}");

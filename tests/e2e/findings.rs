@@ -42,6 +42,8 @@ mod suite_outages {
 
     #[test]
     fn overlapping_faults_of_a_real_application_are_named_and_notified() {
-        super::run("outages.py", |command| command.arg(binary_path()).arg(testkit::real_input_dir().join("incidents")));
+        super::run("outages.py", |command| {
+            command.arg(binary_path()).arg(testkit::real_input_dir().join("incidents")).arg("--browser")
+        });
     }
 }

@@ -85,6 +85,11 @@ mod suite_browser {
     }
 
     #[test]
+    fn staging_never_colours_production() {
+        check("environments");
+    }
+
+    #[test]
     fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
         check("heatmap");
     }

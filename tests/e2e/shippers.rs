@@ -48,12 +48,10 @@ fn run(command: &mut Command) {
     );
 }
 
-/// Waits for the records of a query, and checks that their times are between `from` and their arrival.
+/// Waits for the records of a query, and checks that their times are within a span.
 #[track_caller]
-fn check_found(process: &OutriggerProcess, query: &str, count: usize, from: Timestamp) {
-    // A server logs a request after it has responded.
-    let (records, to) = (found(process, query, count), now());
-    for record in records {
+fn check_found(process: &OutriggerProcess, query: &str, count: usize, (from, to): (Timestamp, Timestamp)) {
+    for record in found(process, query, count) {
         let time = Timestamp::parse_rfc3339(record["time"].as_str().unwrap()).unwrap();
         assert!((from.saturating_sub(Duration::from_secs(1))..=to).contains(&time), "{query}: {record}");
     }
@@ -163,14 +161,17 @@ fn nginx_and_haproxy_log_their_requests() {
     let _haproxy = ExternalProcess::start("haproxy", command, haproxy, dir.path());
 
     assert_eq!(["/", "/pay?order=7"].map(|path| get(haproxy, path, DEADLINE).unwrap().status), [200, 502]);
-    check_found(&process, "service=nginx status>=500 level=error path=\"/pay\"", 1, begun);
-    check_found(&process, "service=nginx level=error \"connect() failed\"", 1, begun);
-    check_found(&process, "service=haproxy status>=500 level=error backend=web", 2, begun);
-    check_found(&process, "status=200 level=info", 3, begun);
+    // HAProxy logs a request after it has responded.
+    found(&process, "service=haproxy status>=500", 2);
+    let span = (begun, now());
+    check_found(&process, "service=nginx status>=500 level=error path=\"/pay\"", 1, span);
+    check_found(&process, "service=nginx level=error \"connect() failed\"", 1, span);
+    check_found(&process, "service=haproxy status>=500 level=error backend=web", 2, span);
+    check_found(&process, "status=200 level=info", 3, span);
 
     let mut send = Command::new(testkit::outrigger_process::binary_path());
     run(send.args(["send", "--service", "file", "--url", &process.web.to_string()]).arg(dir.path().join("access.log")));
-    check_found(&process, "service=file status>=500 level=error", 1, begun);
+    check_found(&process, "service=file status>=500 level=error", 1, span);
     stopped_cleanly(process);
 }
 
@@ -203,7 +204,7 @@ fn client_libraries_deliver() {
             &process,
             &format!("service={service} level=error trace_id={TRACE} \"payment failed\""),
             1,
-            begun,
+            (begun, now()),
         );
     }
     found(&process, "service=elasticsearch-py level=info single", 1);

@@ -239,10 +239,18 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "outages",
-        summary: "findings and notifications for overlapping faults in Django, Celery, PostgreSQL and Express",
-        // CI does not run it until it has passed once.
-        folders: &[],
-        needs: &[LINUX, Need::Node, PYTHON, POSTGRESQL, LIBRARY],
+        summary: "findings, notifications and the web UI for overlapping faults in Django, Celery, PostgreSQL and Express",
+        folders: &["collector/query/insights/src/findings", "tests/real-input/incidents/"],
+        needs: &[
+            LINUX,
+            Need::Node,
+            PYTHON,
+            POSTGRESQL,
+            LIBRARY,
+            CHROMIUM,
+            KOREAN_FONTS,
+            Need::Tools(page::install, "the web UI's npm packages"),
+        ],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
@@ -331,7 +339,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "browser",
         summary: "the web UI: types, unit tests, the committed build, and Chromium",
         folders: &["collector/web/ui/", "collector/web/api", "collector/web/sign-in/"],
-        needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, Need::Tools(page::install, "the web UI's npm packages")],
+        needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, NGINX, Need::Tools(page::install, "the web UI's npm packages")],
         steps: &[Step::Check("web UI", page::check), Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {

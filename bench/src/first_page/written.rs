@@ -173,7 +173,20 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
             put("http.url", text(&format!("http://{host}:8080{path}")));
             put("http.status_code", text(&status.to_string()));
         }
-        Layer::Function => put("code.function.name", text(&name)),
+        // Half of the services write their values into their statements.
+        Layer::Function => {
+            let id = if hop.service % 2 == 0 { "$1".to_owned() } else { (hop.id % 200_000).to_string() };
+            put("code.function.name", text(&name));
+            put("db.system.name", text("postgresql"));
+            put("db.namespace", text(namespace_of(hop.service)));
+            put(
+                "db.query.text",
+                text(&format!("SELECT id, name, price, updated_at FROM items_{} WHERE id = {id}", hop.route)),
+            );
+        }
+    }
+    if hop.has_failed && layer == Layer::Server {
+        put_message(&mut out, 11, &exception(hop, end));
     }
     if hop.has_failed && layer != Layer::Function {
         let mut error = Vec::new();
@@ -181,4 +194,20 @@ fn write(trace_id: &[u8; 16], span: &Span<'_>) -> Vec<u8> {
         put_message(&mut out, 15, &error);
     }
     out
+}
+
+/// The event of an exception with a stack trace of Java.
+fn exception(hop: &Hop, time: i64) -> Vec<u8> {
+    let (kind, message) = ("java.lang.IllegalStateException", format!("item {} is locked", hop.id % 200_000));
+    let library: String = (0..30)
+        .map(|line| format!("\n\tat org.apache.catalina.core.FilterChain.doFilter(FilterChain.java:{line})"))
+        .collect();
+    let stack = format!("{kind}: {message}\n\tat shop.Items.route{}(Items.java:41){library}", hop.route);
+    let mut event = Vec::new();
+    put_fixed64(&mut event, 1, time.cast_unsigned());
+    put_text(&mut event, 2, "exception");
+    for (key, value) in [("exception.type", kind), ("exception.message", &message), ("exception.stacktrace", &stack)] {
+        put_message(&mut event, 3, &attribute(key, &text(value)));
+    }
+    event
 }

@@ -106,19 +106,27 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
     let (mut node, mut cursor) = parameters.cursor.as_deref().map_or(Ok((0, 0)), parse_cursor)?;
     let escaped = prefix.iter().flat_map(|byte| br"\*?[]".contains(byte).then_some(b'\\').into_iter().chain([*byte]));
     let (pattern, count): (Vec<u8>, _) = (escaped.chain([b'*']).collect(), SCAN_COUNT.to_string());
-    let (mut page, nodes) = (KeyPage { prefixes: BTreeMap::new(), keys: Vec::new(), cursor: None }, keys.node_count().await?);
+    let (mut page, nodes) =
+        (KeyPage { prefixes: BTreeMap::new(), keys: Vec::new(), cursor: None }, keys.node_count().await?);
     for _ in 0..SCAN_CALLS_MAX {
         if node >= nodes || page.keys.len() + page.prefixes.len() >= LISTED_KEYS_ENOUGH {
             break;
         }
         let at = Inspection::new(parameters.database, Place::Node(node));
-        let scan = at.clone().with(Command::Scan, &[cursor.to_string().as_bytes(), b"MATCH", &pattern, b"COUNT", count.as_bytes()]);
+        let scan = at
+            .clone()
+            .with(Command::Scan, &[cursor.to_string().as_bytes(), b"MATCH", &pattern, b"COUNT", count.as_bytes()]);
         let (next, found): (u64, Vec<Vec<u8>>) =
             redis::from_redis_value(keys.inspect(scan).await?.remove(0)).map_err(|_| ApiError::Internal)?;
         let mut leaves = Vec::new();
         for key in found {
             match key.iter().skip(prefix.len()).position(|byte| *byte == DELIMITER) {
-                Some(end) => *page.prefixes.entry(String::from_utf8_lossy(&key[..=prefix.len() + end]).into_owned()).or_default() += 1,
+                Some(end) => {
+                    *page
+                        .prefixes
+                        .entry(String::from_utf8_lossy(&key[..=prefix.len() + end]).into_owned())
+                        .or_default() += 1
+                }
                 None => leaves.push(key),
             }
         }

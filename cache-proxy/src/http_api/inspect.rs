@@ -89,7 +89,8 @@ impl KeyParameters {
 async fn describe(context: RequestContext, Parameters(parameters): Parameters<KeyParameters>) -> ApiResult {
     let (stored, keys) = (parameters.admit(&context, Command::Get)?, keys_of(&context)?);
     let inspection = Inspection::new(parameters.database, Place::Key(stored.clone()));
-    let summary = summaries(&*keys, &inspection, std::slice::from_ref(&stored)).await?.pop().ok_or(ApiError::NotFound)?;
+    let summary =
+        summaries(&*keys, &inspection, std::slice::from_ref(&stored)).await?.pop().ok_or(ApiError::NotFound)?;
     let (count, last) = (SHOWN_ELEMENTS_MAX.to_string(), (SHOWN_ELEMENTS_MAX - 1).to_string());
     let (count, last) = (count.as_bytes(), last.as_bytes());
     let (command, arguments): (Command, &[&[u8]]) = match summary.kind.as_str() {
@@ -99,7 +100,13 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
         "hash" => (Command::Hscan, &[b"0", b"COUNT", count]),
         "zset" => (Command::Zrange, &[b"0", last, b"WITHSCORES"]),
         "stream" => (Command::Xrange, &[b"-", b"+", b"COUNT", count]),
-        _ => return context.json(&KeyContent { summary: KeySummary { key: parameters.key, ..summary }, value: None, entries: None }),
+        _ => {
+            return context.json(&KeyContent {
+                summary: KeySummary { key: parameters.key, ..summary },
+                value: None,
+                entries: None,
+            });
+        }
     };
     context.admit(command, parameters.key.as_bytes())?;
     let reply = keys.inspect(inspection.with(command, &[&[stored.as_slice()], arguments].concat())).await?.remove(0);
@@ -109,7 +116,9 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
 }
 
 fn entries_of(command: Command, reply: &Value) -> Vec<Vec<String>> {
-    let shown = |texts: &[String]| texts.iter().map(|text| text[..text.floor_char_boundary(SHOWN_ELEMENT_BYTES_MAX)].to_owned()).collect();
+    let shown = |texts: &[String]| {
+        texts.iter().map(|text| text[..text.floor_char_boundary(SHOWN_ELEMENT_BYTES_MAX)].to_owned()).collect()
+    };
     if let (Command::Xrange, Value::Array(entries)) = (command, reply) {
         return entries.iter().map(|entry| shown(&texts_in(entry))).collect();
     }
@@ -120,7 +129,11 @@ fn entries_of(command: Command, reply: &Value) -> Vec<Vec<String>> {
 }
 
 /// Describes keys that are all in one place, in two round trips. Those that do not exist are left out.
-pub(super) async fn summaries(keys: &dyn Keys, at: &Inspection, names: &[Vec<u8>]) -> Result<Vec<KeySummary>, ApiError> {
+pub(super) async fn summaries(
+    keys: &dyn Keys,
+    at: &Inspection,
+    names: &[Vec<u8>],
+) -> Result<Vec<KeySummary>, ApiError> {
     let types = names.iter().fold(at.clone(), |all, key| all.with(Command::Type, &[key]).with(Command::Pttl, &[key]));
     let (mut found, mut sizes) = (Vec::new(), at.clone());
     for (key, replies) in names.iter().zip(keys.inspect(types).await?.chunks(2)) {

@@ -19,7 +19,7 @@ fn an_invalid_escape_stays_as_it_is() {
 fn every_documented_path_but_the_document_needs_the_scope_cache() {
     let document = document();
     let paths = document["paths"].as_object().unwrap();
-    assert_eq!(paths.len(), 8);
+    assert_eq!(paths.len(), 11);
     for path in paths.keys() {
         let wanted = if path == "/v1/openapi.json" { Access::Open } else { Access::Needs(Scope::Cache) };
         assert_eq!(access(&Method::GET, path), Some(wanted), "{path}");

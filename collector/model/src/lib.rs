@@ -42,8 +42,8 @@ pub use decoded_metrics::{
     DecodedMetrics, HistogramPoint, MetricHead, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality,
 };
 pub use decoded_records::{AttributeRows, DecodedRecords, SpanColumns};
-pub use filter::body_path::BodyPath;
 pub use environment::{ENVIRONMENT_KEYS, ENVIRONMENT_LABELS, Environment, SeriesOfEnvironment};
+pub use filter::body_path::BodyPath;
 pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;

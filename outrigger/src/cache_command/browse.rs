@@ -64,18 +64,29 @@ impl KeyArgs {
 }
 
 pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
-    let (client, cursor) = (client(&args.connection)?, args.cursor.map(|cursor| format!("&cursor={}", encoded(&cursor))));
-    let path = format!("/v1/keys?prefix={}{}{}", encoded(&args.prefix), of_database(args.database), cursor.unwrap_or_default());
+    let (client, cursor) =
+        (client(&args.connection)?, args.cursor.map(|cursor| format!("&cursor={}", encoded(&cursor))));
+    let path = format!(
+        "/v1/keys?prefix={}{}{}",
+        encoded(&args.prefix),
+        of_database(args.database),
+        cursor.unwrap_or_default()
+    );
     let KeyPage { prefixes, keys, cursor } = decode(client.call("GET", &path).await?)?;
     let at_least = if cursor.is_some() { "at least " } else { "" };
-    let folders = prefixes.into_iter().map(|(prefix, keys)| [prefix, "prefix".into(), format!("{at_least}{}", counted(keys, "key")), String::new()]);
-    let rows: Vec<[String; 4]> = folders.chain(keys.iter().map(|key| [key.key.clone(), key.kind.clone(), size_of(key), ttl_of(key)])).collect();
+    let folders = prefixes
+        .into_iter()
+        .map(|(prefix, keys)| [prefix, "prefix".into(), format!("{at_least}{}", counted(keys, "key")), String::new()]);
+    let rows: Vec<[String; 4]> =
+        folders.chain(keys.iter().map(|key| [key.key.clone(), key.kind.clone(), size_of(key), ttl_of(key)])).collect();
     if rows.is_empty() {
         note(if cursor.is_some() { "no keys with this prefix so far" } else { "no keys with this prefix" });
     } else {
         crate::print(&Table::new(rows).header(["key", "type", "size", "expires in"]).align_right([2, 3]).to_string())?;
     }
-    cursor.iter().for_each(|cursor| note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor)))));
+    cursor
+        .iter()
+        .for_each(|cursor| note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor)))));
     if args.database.is_none() && args.prefix.is_empty() {
         let Databases { databases, default } = decode(client.call("GET", "/v1/databases").await?)?;
         for other in databases.iter().filter(|other| other.number != default) {
@@ -95,8 +106,13 @@ fn ttl_of(key: &KeySummary) -> String {
 
 pub(super) async fn show(args: KeyArgs) -> Result<(), Failure> {
     let KeyContent { summary, value, entries } = decode(args.call("GET").await?)?;
-    let facts = [["type".to_owned(), summary.kind.clone()], ["size".to_owned(), size_of(&summary)], ["expires in".to_owned(), ttl_of(&summary)]];
-    let content = value.map(|value| escaped(&value) + "\n").or_else(|| entries.map(|rows| Table::new(rows).to_string()));
+    let facts = [
+        ["type".to_owned(), summary.kind.clone()],
+        ["size".to_owned(), size_of(&summary)],
+        ["expires in".to_owned(), ttl_of(&summary)],
+    ];
+    let content =
+        value.map(|value| escaped(&value) + "\n").or_else(|| entries.map(|rows| Table::new(rows).to_string()));
     crate::print(&format!("{}\n{}", Table::new(facts), content.unwrap_or_default()))
 }
 
@@ -120,5 +136,7 @@ pub(super) async fn slow(connection: &ConnectionArgs) -> Result<(), Failure> {
         let took = duration(i64::try_from(command.took_us.saturating_mul(1_000)).ok());
         [command.time, took, command.client, command.arguments.join(" ")]
     });
-    crate::print(&Table::new(rows).header(["time", "took", "client", "command"]).align_right([1]).fit(columns()).to_string())
+    crate::print(
+        &Table::new(rows).header(["time", "took", "client", "command"]).align_right([1]).fit(columns()).to_string(),
+    )
 }

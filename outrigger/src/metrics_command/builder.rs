@@ -16,9 +16,16 @@ pub(super) fn matcher(text: &str) -> Result<String, String> {
 }
 
 /// Looks up the type of a metric, and writes its query.
-pub(super) async fn query(connection: &Connection, name: &str, matchers: &[String], by: &[String]) -> Result<String, Failure> {
+pub(super) async fn query(
+    connection: &Connection,
+    name: &str,
+    matchers: &[String],
+    by: &[String],
+) -> Result<String, Failure> {
     if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte)) {
-        return Err(Failure::usage("--where and --by need the name of a metric, as `outrigger metrics` lists it".to_owned()));
+        return Err(Failure::usage(
+            "--where and --by need the name of a metric, as `outrigger metrics` lists it".to_owned(),
+        ));
     }
     let metadata = get(connection, "/api/v1/metadata", &[("metric", name.to_owned())], "").await?;
     Ok(written(name, metadata["data"][name][0]["type"].as_str().unwrap_or_default(), matchers, by))
@@ -26,13 +33,16 @@ pub(super) async fn query(connection: &Connection, name: &str, matchers: &[Strin
 
 fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String {
     let filter = if matchers.is_empty() { String::new() } else { format!("{{{}}}", matchers.join(", ")) };
-    let grouping = |labels: &[String]| if labels.is_empty() { String::new() } else { format!(" by ({}) ", labels.join(", ")) };
+    let grouping =
+        |labels: &[String]| if labels.is_empty() { String::new() } else { format!(" by ({}) ", labels.join(", ")) };
     let rate = |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[5m]))", grouping(labels));
     match kind {
         "histogram" => format!("histogram_quantile(0.95, {})", rate("_bucket", &[by, &["le".to_owned()]].concat())),
         "summary" => format!("{} / {}", rate("_sum", by), rate("_count", by)),
         "counter" => rate("", by),
-        _ if kind != "gauge" && ["_total", "_count", "_sum"].iter().any(|suffix| name.ends_with(suffix)) => rate("", by),
+        _ if kind != "gauge" && ["_total", "_count", "_sum"].iter().any(|suffix| name.ends_with(suffix)) => {
+            rate("", by)
+        }
         _ if by.is_empty() => format!("{name}{filter}"),
         _ if AVERAGED.iter().any(|word| name.contains(word)) => format!("avg{}({name}{filter})", grouping(by)),
         _ => format!("sum{}({name}{filter})", grouping(by)),

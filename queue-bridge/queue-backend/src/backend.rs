@@ -4,10 +4,10 @@ use crate::capabilities::BackendKind;
 use crate::error::BackendError;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
-use queue_engine::{Unsettled, 
+use queue_engine::{
     Action, DeadLetter, Delivery, Name, NewMessage, Page, PageSize, Published, PullRequest, Receipt, Redriven,
     Selected, Settled, SubscriptionId, SubscriptionRef, SubscriptionSettings, SubscriptionView, TopicPosition,
-    TopicSettings, TopicView,
+    TopicSettings, TopicView, Unsettled,
 };
 use service::Secret;
 use std::sync::Arc;

@@ -127,7 +127,9 @@ impl BackendKind {
             (RabbitMq, Seeking | SequencePositions) => No("a queue forgets settled messages, so publish them again"),
             (Kafka, SequencePositions) => No("use a time, `earliest` or `latest`"),
             (RabbitMq | Kafka, Browsing) => No("pull from a subscription of your own"),
-            (RabbitMq | Kafka, Peeking) => Yes("only those that the queue-bridge has fetched for consumers of the HTTP API"),
+            (RabbitMq | Kafka, Peeking) => {
+                Yes("only those that the queue-bridge has fetched for consumers of the HTTP API")
+            }
             (RabbitMq | Kafka, Purging) => Yes("delayed messages and retries still arrive when they are due"),
             (RabbitMq, TopicSettings) => No("set a policy on the queues"),
             (Kafka, TopicSettings) => No("set `retention.ms` and `retention.bytes` at the broker"),

@@ -20,9 +20,9 @@ use queue_backend::{
     BackendError, BackendKind, Capability, Owner, PullOutcome, QueueBackend, ReplicaAddress, SubscriptionChange,
     TopicChange, Verdicts,
 };
-use queue_engine::{Unsettled, 
+use queue_engine::{
     Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven, Selected, Settled,
-    SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
+    SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, Unsettled,
 };
 use service::{Environment, Health, Shutdown, Tasks};
 use std::collections::HashMap;

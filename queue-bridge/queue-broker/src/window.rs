@@ -12,8 +12,9 @@ use crate::envelope::{Envelope, cut};
 use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE, RETRY_PAUSE};
 use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
-use queue_engine::{PageSize, Unsettled, 
-    Action, DeadReason, Delivery, Message, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
+use queue_engine::{
+    Action, DeadReason, Delivery, Message, PageSize, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
+    Unsettled,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::Duration;

@@ -7,9 +7,9 @@ use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
 use queue_backend::limits::INLINE_BYTES_MAX;
 use queue_backend::{BackendError, BackendKind, PullOutcome, QueueBackend, SubscriptionChange, TopicChange, Verdicts};
-use queue_engine::{Unsettled, 
+use queue_engine::{
     Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Pulled, QueueError, Receipt, Redriven, Selected,
-    Settled, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView,
+    Settled, SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, Unsettled,
 };
 use service::BodyLimits;
 use std::sync::Arc;

@@ -107,7 +107,8 @@ fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Estimate
     let deferred = Cause::ALL.map(|cause| subscription.deferred(cause));
     let deferred_count: u64 = deferred.iter().map(|deferred| deferred.message_count()).sum();
     let first_deferred = deferred.iter().filter_map(|deferred| deferred.within(0..=u64::MAX).next()).min();
-    let (oldest_open, stored) = (subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now));
+    let (oldest_open, stored) =
+        (subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now));
     let oldest = [oldest_open, stored.map(|(time, _)| time)];
     let on_disk = stored.and_then(|(time, sequence)| sequence.filter(|_| oldest_open.is_none_or(|open| open > time)));
     let on_disk = on_disk.map(|sequence| OldestOnDisk { topic: subscription.topic, sequence, oldest_open });

@@ -34,9 +34,13 @@ impl Engine {
             let found = state.subscriptions.get(&state.subscription_id(&of)?);
             let found = found.ok_or_else(|| QueueError::NoSubscription(of.subscription.to_string()))?;
             let open = found.alive().iter().take(most.messages);
-            let open = open.map(|(sequence, one)| (*sequence, (one.state == OpenState::Leased && one.due > now.steady, one.attempts)));
-            let deferred = Cause::ALL.into_iter().flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(most.messages));
-            let behind: BTreeMap<u64, (bool, u32)> = deferred.map(|sequence| (sequence, (false, 0))).chain(open).collect();
+            let open = open.map(|(sequence, one)| {
+                (*sequence, (one.state == OpenState::Leased && one.due > now.steady, one.attempts))
+            });
+            let deferred =
+                Cause::ALL.into_iter().flat_map(|cause| found.deferred(cause).within(0..=u64::MAX).take(most.messages));
+            let behind: BTreeMap<u64, (bool, u32)> =
+                deferred.map(|sequence| (sequence, (false, 0))).chain(open).collect();
             (found.topic, found.next, found.settings.filter.clone(), behind)
         };
         let (mut messages, mut bytes) = (Vec::new(), 0);

@@ -2,7 +2,7 @@
 
 use crate::connection::within;
 use crate::error::{NOT_FOUND, RabbitError};
-use lapin::options::{QueuePurgeOptions, ExchangeDeclareOptions, QueueDeclareOptions};
+use lapin::options::{ExchangeDeclareOptions, QueueDeclareOptions, QueuePurgeOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
 use std::time::Duration;

@@ -121,8 +121,9 @@ impl Forwarder {
             return Ok(None);
         }
         let target = format!("{TOPICS}{}/subscriptions/{}", of.topic, of.subscription);
-        let Some(response) =
-            self.call_owner(&Call { of, method: Method::GET, target: &target, body: Bytes::new(), consumer: None }).await?
+        let Some(response) = self
+            .call_owner(&Call { of, method: Method::GET, target: &target, body: Bytes::new(), consumer: None })
+            .await?
         else {
             let view = self.backend.subscription(of).await?;
             return Ok(Some(SubscriptionBody::new(&view, self.backend.kind(), now)));

@@ -2,8 +2,8 @@
 
 use super::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::config::{BackendConfig, REPLICAS_KEY};
-use crate::error::QueueBridgeError;
 use crate::consumers::ConsumerId;
+use crate::error::QueueBridgeError;
 use crate::routes::Api;
 use http::{Request, Response, StatusCode};
 use queue_backend::ReplicaAddress;
@@ -105,7 +105,8 @@ impl ReplicaApp {
             return Err(StatusCode::UNAUTHORIZED);
         }
         let tenant = tenant.and_then(|name| name.parse().ok()).ok_or(StatusCode::BAD_REQUEST)?;
-        let consumer = headers.get(CONSUMER_HEADER).and_then(|json| serde_json::from_slice::<ConsumerId>(json.as_bytes()).ok());
+        let consumer =
+            headers.get(CONSUMER_HEADER).and_then(|json| serde_json::from_slice::<ConsumerId>(json.as_bytes()).ok());
         if let Some(consumer) = consumer {
             request.extensions_mut().insert(consumer);
         }

@@ -39,7 +39,33 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
     ("GET /v1/cache/%7Bb%7D/list", "", "", 409, "WRONGTYPE"),
     ("POST /v1/cache/%7Bb%7D/list", "", "", 409, "WRONGTYPE"),
     ("PUT /v1/cache/%7Bb%7D/list", "if-match: *", "x", 409, "WRONGTYPE"),
-    ("GET /v1/key?key=%7Bb%7D:list", "", "", 200, r#""type":"list","elements":2}"#),
+    ("GET /v1/key?key=%7Bb%7D:list", "", "", 200, r#""type":"list","elements":2,"entries":[["x"],["y"]]}"#),
+    // Browsing.
+    ("RESP", "", "hset w*:hash f v", 0, "1"),
+    ("RESP", "", "sadd w*:set m", 0, "1"),
+    ("RESP", "", "zadd w*:in:zset 1.5 m", 0, "1"),
+    ("RESP", "", "xadd wx:stream 1-1 f v", 0, "1-1"),
+    ("GET /v1/key?key=w*:hash", "", "", 200, r#""entries":[["f","v"]]"#),
+    ("GET /v1/key?key=w*:set", "", "", 200, r#""entries":[["m"]]"#),
+    ("GET /v1/key?key=w*:in:zset", "", "", 200, r#""entries":[["m","1.5"]]"#),
+    ("GET /v1/key?key=wx:stream", "", "", 200, r#""entries":[["1-1","f","v"]]"#),
+    ("GET /v1/keys?prefix=w", "", "", 200, r#"{"prefixes":{"w*:":3,"wx:":1},"keys":[]}"#),
+    ("GET /v1/keys?prefix=w*", "", "", 200, r#"{"prefixes":{"w*:":3},"keys":[]}"#),
+    (
+        "GET /v1/keys?prefix=w*:",
+        "",
+        "",
+        200,
+        r#":1},"keys":[{"key":"w*:hash","type":"hash","elements":1},{"key":"w*:set","#,
+    ),
+    ("GET /v1/keys?cursor=x", "", "", 400, "cursor"),
+    ("GET /v1/databases", "", "", 200, r#""default":"#),
+    ("GET /v1/slow-commands", "", "", 200, r#"{"commands":["#),
+    ("DELETE /v1/key?key=w*:hash", "", "", 204, ""),
+    ("DELETE /v1/key?key=w*:hash", "", "", 404, "not_found"),
+    ("DELETE /v1/key?key=w*:set", "", "", 204, ""),
+    ("DELETE /v1/key?key=w*:in:zset", "", "", 204, ""),
+    ("DELETE /v1/key?key=wx:stream", "", "", 204, ""),
     // Leases.
     ("GET /v1/cache/l/1?lease=1h", "", "", 404, ""),
     ("GET /v1/cache/l/1?lease=1h&wait=30ms", "", "", 404, "not_found"),
@@ -93,10 +119,40 @@ pub(super) fn check_cases(cache: &CacheProcess) {
     }
 }
 
+/// Browses 12,000 keys in database 1, which `direct` reaches, and finds a slow command.
+fn check_other_database(cache: &CacheProcess, mut direct: RespClient) {
+    let get =
+        |path: &str| serde_json::from_str::<serde_json::Value>(&super::ask(cache, "GET", path, &[], "").1).unwrap();
+    assert_eq!(["select 1", "rpush celery job"].map(|line| direct.say(line)), ["OK", "1"]);
+    for thousand in 0..12 {
+        let pairs: String = (0..1_000).map(|number| format!(" user:{thousand}-{number} x")).collect();
+        assert_eq!(direct.say(&format!("mset{pairs}")), "OK");
+    }
+    assert!(get("/v1/databases").to_string().contains("12001"));
+    let (mut cursor, mut counts) = (Some("0-0".to_owned()), Vec::new());
+    while let Some(from) = cursor {
+        let page = get(&format!("/v1/keys?database=1&cursor={from}"));
+        counts.push(page["prefixes"]["user:"].as_u64().unwrap_or(0));
+        cursor = page["cursor"].as_str().map(str::to_owned);
+    }
+    assert!(counts.iter().sum::<u64>() == 12_000 && counts.iter().all(|count| *count < 6_000), "{counts:?}");
+    assert_eq!(get("/v1/key?key=celery&database=1")["entries"][0][0], "job");
+    let status = |method: &str, query: &str| super::ask(cache, method, &format!("/v1/key?{query}"), &[], "").0;
+    assert_eq!(status("GET", "key=celery"), 404, "the connection is back in its own database");
+    assert!([400, 409].contains(&status("DELETE", "key=l:1&database=99")));
+    assert_eq!([status("GET", "key=l:1"), status("DELETE", "key=celery&database=1")], [200, 204]);
+    assert_eq!(
+        ["exists celery", "config set slowlog-log-slower-than 0", "get slow:1"].map(|line| direct.say(line))[..2],
+        ["0", "OK"]
+    );
+    assert!(get("/v1/slow-commands").to_string().contains(r#"["get","slow:1"]"#));
+}
+
 #[test]
 fn the_http_api_answers_its_table_on_the_embedded_engine() {
     let cache = CacheProcess::start("");
     check_cases(&cache);
+    check_other_database(&cache, cache.open());
     cache.stop();
 }
 
@@ -124,6 +180,7 @@ mod suite_redis {
         // The pooled connections are closed while they are idle.
         assert_ne!(direct.say("client kill user kim"), "0");
         assert_eq!(crate::cache::ask(&cache, "GET", "/v1/cache/l/1", &[], ""), (200, "page".to_owned()));
+        check_other_database(&cache, direct);
         cache.stop();
     }
 }

@@ -27,6 +27,7 @@ pub(super) const CONTRACT: &[Case] = cases![
     a_backlog_larger_than_the_prefetch_waits_for_a_slow_consumer,
     a_webhook_gets_each_message_once_and_its_failures_are_retried,
     settings_are_the_same_at_every_replica,
+    a_backlog_is_shown_with_its_consumer_and_purged,
     a_deleted_subscription_or_topic_starts_afresh,
     an_invalid_message_of_a_batch_is_refused_alone,
     a_feature_works_or_is_refused_by_name,
@@ -328,6 +329,32 @@ fn a_webhook_gets_each_message_once_and_its_failures_are_retried(client: &Client
     assert_eq!(calls, ["a 1", "b 1", "flaky 1", "flaky 2"]);
     client.expect_counts([0, 0, 0]);
     assert!(received.recv_timeout(Duration::from_secs(1)).is_err());
+}
+
+fn a_backlog_is_shown_with_its_consumer_and_purged(client: &Client) {
+    client.subscribe(&json!({}));
+    client.call("PUT", "/subscriptions/other", &json!({}));
+    for payload in ["a", "b", "c"] {
+        client.publish(&[], payload);
+    }
+    let (agent, body) = ([("user-agent", "mailer/1.0")], json!({ "max_messages": 1, "wait_ms": 30_000 }).to_string());
+    assert_eq!(client.request("POST", "/subscriptions/billing/pull", &agent, body.as_bytes()).status, 200);
+    let peeked =
+        || client.call("GET", "/subscriptions/billing/messages", &Value::Null)["messages"].as_array().unwrap().clone();
+    let messages = eventually("all are fetched", || Some(peeked()).filter(|messages| messages.len() == 3));
+    assert_eq!(messages.iter().filter(|message| message["is_in_flight"] == true).count(), 1, "{messages:?}");
+    let mut shown = payloads(&messages);
+    shown.sort();
+    assert_eq!(shown, ["a", "b", "c"]);
+    let consumers = &client.call("GET", "/subscriptions/billing/consumers", &Value::Null)["consumers"];
+    assert_eq!((&consumers[0]["user_agent"], &consumers[0]["delivered"]), (&json!("mailer/1.0"), &json!(1)));
+    client.expect_counts([3, 1, 0]);
+
+    assert_eq!(client.call("POST", "/subscriptions/billing/purge", &json!({}))["count"], 3);
+    client.expect_counts([0, 0, 0]);
+    client.publish(&[], "d");
+    assert_eq!(client.take_one()["data"], "d");
+    assert_eq!(client.take_from("other", 4).len(), 4);
 }
 
 fn settings_are_the_same_at_every_replica(client: &Client) {

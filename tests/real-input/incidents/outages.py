@@ -1,6 +1,6 @@
 """Runs a real application with overlapping faults, and checks that findings name each one in time and with the right numbers.
 
-Usage: outages.py OUTRIGGER_BINARY PREPARED_DIR [--keep DIR]
+Usage: outages.py OUTRIGGER_BINARY PREPARED_DIR [--keep DIR] [--browser]
 
 PREPARED_DIR is what prepare.sh has filled. The application is library.py and express.js, with PostgreSQL. Outrigger has its default
 configuration, apart from its addresses and one webhook. After a healthy time the faults begin in three stages, and only one is
@@ -323,6 +323,7 @@ def main():
     parser.add_argument("binary", type=Path)
     parser.add_argument("prepared", type=Path)
     parser.add_argument("--keep", type=Path, help="a new folder that keeps Outrigger's data, each poll and the output of all processes")
+    parser.add_argument("--browser", action="store_true", help="then look for the faults in the web UI, with Chromium")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     with contextlib.ExitStack() as cleanup:
@@ -334,7 +335,12 @@ def main():
         for name in ("pricing", "search", "mailer", "worker", "library"):
             system.start_service(name)
         system.start_users()
-        return run(system)
+        misses = run(system)
+        if args.browser:
+            sources, environment = HERE.parents[2] / "collector/web/ui/web", {**os.environ, "OUTRIGGER_WEB": system.urls["web"]}
+            if subprocess.run(["npm", "run", "browser", "--", "first-week"], cwd=sources, env=environment).returncode:
+                return "the web UI does not lead to the faults"
+        return misses
 
 
 if __name__ == "__main__":

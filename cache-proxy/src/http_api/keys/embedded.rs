@@ -4,7 +4,9 @@
 //!
 //! Start at [`EmbeddedKeys::step`].
 
-use super::{Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::{
+    Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis,
+};
 use crate::cache::Cache;
 use crate::durable::{Syncing, is_durable};
 use crate::embedded::output::Output;
@@ -243,7 +245,8 @@ fn caller_in(database: Option<usize>) -> Result<Caller, ApiError> {
 
 /// Runs a command of an operator, which is left out of the tenant's counts.
 fn run_as(turn: &mut Turn<'_>, caller: &Caller, command: Command, arguments: &[Vec<u8>]) -> Result<Value, ApiError> {
-    let request = OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)));
+    let request =
+        OwnedRequest::of(std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)));
     let mut out = Output::new(&turn.tenant().budget);
     if command == Command::Slowlog {
         turn.statistics.respond(&request.borrow(), &mut out.reply(Protocol::Two)).map_err(ApiError::from_reply)?;

@@ -2,7 +2,9 @@
 //!
 //! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
 
-use super::{Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Place, Precondition, StoredValue, etag, matches, millis};
+use super::{
+    Batch, Entry, Inspection, Keys, KeysFuture, Lease, Lookup, Place, Precondition, StoredValue, etag, matches, millis,
+};
 use crate::backend::{Backend, Call, Replies};
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, off_loop_if_long};
@@ -209,7 +211,8 @@ impl Keys for RemoteKeys<'_> {
             }
             // The connection returns to its pool in its own database.
             let own = self.backend.url.database;
-            let selects = database.filter(|other| *other != own).map(|other| [other, own].map(|number| number.to_string()));
+            let selects =
+                database.filter(|other| *other != own).map(|other| [other, own].map(|number| number.to_string()));
             let select = |at: usize| selects.as_ref().map(|numbers| vec![b"SELECT".as_slice(), numbers[at].as_bytes()]);
             let words = commands.iter().map(|(command, arguments)| {
                 std::iter::once(command.name().as_bytes()).chain(arguments.iter().map(Vec::as_slice)).collect()
@@ -218,7 +221,9 @@ impl Keys for RemoteKeys<'_> {
             let all: Vec<&[&[u8]]> = all.iter().map(Vec::as_slice).collect();
             let mut replies = match &place {
                 Place::Key(key) => self.query(key, &all).await?,
-                Place::Node(node) => self.backend.call_at(*node, Call::read(b"", &all, &self.context.tenant.budget)?).await?,
+                Place::Node(node) => {
+                    self.backend.call_at(*node, Call::read(b"", &all, &self.context.tenant.budget)?).await?
+                }
             };
             let values = (0..all.len()).map(|index| replies.take(index)).collect::<Result<Vec<Value>, _>>()?;
             Ok(values.into_iter().skip(usize::from(selects.is_some())).take(commands.len()).collect())

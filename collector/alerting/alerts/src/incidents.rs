@@ -86,7 +86,13 @@ pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
         ("service", &incident.service),
         ("severity", incident.severity.name()),
     ];
-    LabelSet::new(labels.into_iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.into(), value.into())).collect())
+    LabelSet::new(
+        labels
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(name, value)| (name.into(), value.into()))
+            .collect(),
+    )
 }
 
 /// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
@@ -112,7 +118,9 @@ pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &
     let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
     let place = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
     alert.annotations.push(("description".to_owned(), lines.join("\n")));
-    alert.annotations.extend(incident.findings.first().map(|first| ("summary".to_owned(), format!("{place}{}{remark}", first.headline()))));
+    alert.annotations.extend(
+        incident.findings.first().map(|first| ("summary".to_owned(), format!("{place}{}{remark}", first.headline()))),
+    );
     // The page of failures or delays has the impact and the traces, and lists the cause.
     let has_traces = |one: &&Finding| {
         one.fault()

@@ -3,15 +3,15 @@
 //!
 //! Always true:
 //! - a saved rule is evaluated from the same text that is exported as a rule file;
-//! - it has at most one alert, no template of the caller's, and no label but `service`.
+//! - it has at most one alert, no template of the caller's, and no labels but `service` and `environment`.
 
 mod validation;
 
 pub use validation::NewRule;
 
 use crate::limits::{SAVED_RULES_BYTES_MAX, SAVED_RULES_PER_TENANT_MAX};
-use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
-use model::Signal;
+use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
+use model::{ENVIRONMENT_KEYS, Field, Filter, Present, Signal};
 use serde_json::json;
 use service::ApiError;
 use service::tenant_file::{Entry, TenantFile, put_text};
@@ -58,6 +58,14 @@ impl SavedRule {
         format!("{} | stats count() as matches | where matches > {}", self.q, self.above)
     }
 
+    /// The environment that its search is limited to. A label is a template, so a name that could be one is left out.
+    fn environment(&self) -> Option<Box<str>> {
+        let present = Present { signal: self.signal, ..Present::from(Timestamp::from_millis(self.saved_ms)) };
+        required_environment(&search_lang::parse(&self.q, present).ok()?)
+            .filter(|name| !name.contains("{{"))
+            .map(Box::from)
+    }
+
     /// A text in JSON is a text in YAML.
     fn group(&self) -> String {
         let SavedRule { name, signal, above, window_minutes, service, .. } = self;
@@ -77,8 +85,23 @@ impl SavedRule {
             format!("        window: {window_minutes}m"),
             format!("        annotations: {{ summary: {} }}", json!(summary)),
         ];
-        let label = (!service.is_empty()).then(|| format!("        labels: {{ service: {} }}", json!(service)));
+        let environment = self.environment().unwrap_or_default();
+        let labels = [("service", service.as_str()), ("environment", &environment)]
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty());
+        let labels: Vec<String> = labels.map(|(name, value)| format!("{name}: {}", json!(value))).collect();
+        let label = (!labels.is_empty()).then(|| format!("        labels: {{ {} }}", labels.join(", ")));
         lines.into_iter().chain(label).map(|line| line + "\n").collect()
+    }
+}
+
+fn required_environment(filter: &Filter) -> Option<&str> {
+    match filter {
+        Filter::Equals { field: Field::Attribute(key), value } => ENVIRONMENT_KEYS.contains(&&**key).then_some(value),
+        Filter::And(all) => all.iter().find_map(required_environment),
+        Filter::Or(any) => required_environment(any.first()?)
+            .filter(|name| any.iter().all(|one| required_environment(one) == Some(name))),
+        _ => None,
     }
 }
 

@@ -59,7 +59,9 @@ pub(crate) fn take(
             return Vec::new();
         }
         // Rows that are counted by service have one of its streams, which stands for all only in one environment.
-        let Some(rollup) = rollup_of(part, fields, crate::summaries::is_mixed(part, scan.environment.as_ref())) else { return Vec::new() };
+        let Some(rollup) = rollup_of(part, fields, crate::summaries::is_mixed(part, scan.environment.as_ref())) else {
+            return Vec::new();
+        };
         let bytes = rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
         let Ok(memory) = guard.reserve(bytes) else { return Vec::new() };
         let mut pieces = Vec::new();

@@ -107,7 +107,8 @@ impl Scan {
         guard: &QueryGuard,
     ) -> Result<Scan, QueryError> {
         let (own_filter, environment) = (filter.clone(), snapshot.environment().cloned());
-        let filter = environment.as_ref().map_or_else(|| filter.clone(), |one| Filter::And(vec![one.filter(), filter.clone()]));
+        let filter =
+            environment.as_ref().map_or_else(|| filter.clone(), |one| Filter::And(vec![one.filter(), filter.clone()]));
         let compiled = CompiledFilter::compile(&filter)?;
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };

@@ -132,7 +132,8 @@ pub(crate) fn exceptions_since(
         let has = |key: &str| Filter::Exists(Field::Attribute(key.into()));
         // The reader finds the spans with events faster than a filter would.
         let logged = (snapshot.signal() == Signal::Logs).then(|| Filter::Or(vec![has(KEYS[0]), has(KEYS[2])]));
-        let conditions: Vec<Filter> = logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
+        let conditions: Vec<Filter> =
+            logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
         let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
         let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::default()))?;
         result.scanned += scan.scanned;
@@ -146,6 +147,7 @@ pub(crate) fn exceptions_since(
             }
         }
     }
+    drop_partial_reports(&mut tallies);
     let mut names = model::ServiceNames::default();
     for snapshot in snapshots.into_iter().filter(|_| !tallies.is_empty()) {
         Senders::of(snapshot, window, guard).ids.iter().for_each(|id| names.add(id));
@@ -159,6 +161,29 @@ pub(crate) fn exceptions_since(
     result.groups = groups.collect();
     result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
     Ok(result)
+}
+
+/// A library's span records an exception before that has reached the application, so its stack trace has none of the application's
+/// frames. Drops such a report if its trace has a fuller one.
+fn drop_partial_reports(tallies: &mut HashMap<u64, Tally, TextHash>) {
+    let is_full = |tally: &Tally| tally.frame.as_ref().is_some_and(|frame| frame.is_application);
+    let kind_of = |tally: &Tally| {
+        (tally.service.clone(), tally.types.iter().flatten().next().map(|kind| short_type(kind).to_owned()))
+    };
+    let mut full: HashMap<_, Vec<Report>> =
+        tallies.values().filter(|one| !is_full(one)).map(|one| (kind_of(one), Vec::new())).collect();
+    for tally in tallies.values().filter(|one| is_full(one)) {
+        full.get_mut(&kind_of(tally)).into_iter().for_each(|reports| reports.extend(&tally.reports));
+    }
+    full.values_mut().for_each(|reports| reports.sort_unstable());
+    for tally in tallies.values_mut().filter(|one| !is_full(one)) {
+        let others = &full[&kind_of(tally)];
+        tally.reports.retain(|&Report { trace, time }| {
+            let next = others
+                .get(others.partition_point(|other| *other < Report { trace, time: time.saturating_sub(SAME_NANOS) }));
+            trace == 0 || next.is_none_or(|next| *next > Report { trace, time: time.saturating_add(SAME_NANOS) })
+        });
+    }
 }
 
 /// `None` if it did not occur in the range.
@@ -180,14 +205,16 @@ fn group_of(
     let [calm, since] = [first.since(known_from), occurrences.last()?.0.since(first)];
     // The time after its last occurrence says nothing about its start. A short burst is not more surprising than one of ten seconds.
     let surprise = occurrences.len() as f64 * (calm.as_secs_f64() / since.as_secs_f64().max(10.0)).ln_1p();
-    let mut versions: Vec<(i64, Box<str>)> = tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
+    let mut versions: Vec<(i64, Box<str>)> =
+        tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
     versions.sort_unstable();
     let query = |prefix: &str, kind: &Option<Box<str>>| {
         let kind = kind.as_deref()?;
         let mut conditions = vec![of_service(&service)];
         conditions.extend((!kind.is_empty()).then(|| equals(&format!("{prefix}{}", KEYS[0]), kind)));
         if let Some(frame) = &tally.frame {
-            let texts = [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
+            let texts =
+                [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
             conditions.extend(texts.map(|text| phrase(&format!("{prefix}{}", KEYS[2]), text)));
         }
         let words = Some(texts_of(&tally.shape)).filter(|words| !words.is_empty());
@@ -232,6 +259,3 @@ impl ExceptionGroup {
 pub(crate) fn short_type(kind: &str) -> &str {
     kind.rsplit(['.', '\\']).next().unwrap_or(kind)
 }
-
-#[cfg(test)]
-mod tests;

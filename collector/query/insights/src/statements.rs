@@ -159,7 +159,8 @@ fn spans_within(snapshot: &Snapshot, range: TimeRange) -> u64 {
     let parts = snapshot.parts().iter().map(|part| (part.time_range(), part.entry().records));
     let batches = snapshot.batches().iter().map(|batch| (batch.time_range(), batch.len() as u64));
     let nanos = |times: TimeRange| times.end.since(times.start).as_nanos();
-    let share = |(times, spans): (TimeRange, u64)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1);
+    let share =
+        |(times, spans): (TimeRange, u64)| u128::from(spans) * nanos(times.intersect(range)) / nanos(times).max(1);
     parts.chain(batches).map(share).sum::<u128>().try_into().unwrap_or(u64::MAX)
 }
 
@@ -171,18 +172,22 @@ fn statement_of(
 ) -> Statement {
     let mut by_label: BTreeMap<Box<str>, AdjustedCount> = BTreeMap::new();
     tally.services.iter().for_each(|(id, calls)| *by_label.entry(names.label(id)).or_default() += *calls);
-    let mut services: Vec<(Box<str>, u64)> = by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
+    let mut services: Vec<(Box<str>, u64)> =
+        by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
     let of_key = |key: &str| match entry.is_varied || entry.sent_text().len() > EXACT_BYTES_MAX {
         true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
         false => equals(key, entry.sent_text()),
     };
-    let ways: Vec<String> = TEXT_KEYS.into_iter().zip(entry.uses_key).filter(|(_, is_used)| *is_used).map(|(key, _)| of_key(key)).collect();
+    let ways: Vec<String> =
+        TEXT_KEYS.into_iter().zip(entry.uses_key).filter(|(_, is_used)| *is_used).map(|(key, _)| of_key(key)).collect();
     let mut conditions: Vec<String> = request.service.as_deref().map(of_service).into_iter().collect();
     conditions.push(if ways.len() == 1 { ways.concat() } else { format!("({})", ways.join(" OR ")) });
-    let is_shared = request.database.is_some() || all.iter().any(|(other, _)| other.id != entry.id && other.text == entry.text);
+    let is_shared =
+        request.database.is_some() || all.iter().any(|(other, _)| other.id != entry.id && other.text == entry.text);
     let namespace = entry.namespace().filter(|_| is_shared);
-    conditions.extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
+    conditions
+        .extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
     conditions.push(format!("NOT {}:*", AddedAttribute::Uncounted.key()));
     Statement {
         id: entry.id,
@@ -253,7 +258,8 @@ impl Accumulator for Reader {
         let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
         for row in matches.rows() {
             let Some(number) = self.catalog.number_of(&statements, row, held)? else { continue };
-            let (time, nanos, weight) = (times[row], durations[row].max(0), trace_states.text(row).map_or(Weight::ONE, Weight::of));
+            let (time, nanos, weight) =
+                (times[row], durations[row].max(0), trace_states.text(row).map_or(Weight::ONE, Weight::of));
             if number == self.tallies.len() {
                 let (calls, nanos) = Default::default();
                 self.tallies.push(Tally { calls, nanos, times: (time, time), services: Vec::new(), slowest: None });
@@ -282,6 +288,3 @@ impl Accumulator for Reader {
         Ok(())
     }
 }
-
-#[cfg(test)]
-mod tests;

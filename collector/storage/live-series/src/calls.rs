@@ -107,7 +107,12 @@ impl Edge {
         if let Some(callee) = callee {
             let connection = callee.is_message.then_some("messaging_system");
             let server = callee.service.label.clone();
-            return (!call.service.id.may_be(&callee.service.id)).then_some(Edge { client, server, connection, environment });
+            return (!call.service.id.may_be(&callee.service.id)).then_some(Edge {
+                client,
+                server,
+                connection,
+                environment,
+            });
         }
         let peer = call.peer.as_ref()?;
         if peer.kind == PeerKind::External
@@ -126,7 +131,12 @@ impl Edge {
     /// From the queue that a consumer names to that consumer.
     pub(crate) fn from_queue(consumer: &Side) -> Option<Edge> {
         let (client, server) = ((&*consumer.peer.as_ref()?.name).into(), consumer.service.label.clone());
-        Some(Edge { client, server, connection: Some("messaging_system"), environment: consumer.service.environment.clone() })
+        Some(Edge {
+            client,
+            server,
+            connection: Some("messaging_system"),
+            environment: consumer.service.environment.clone(),
+        })
     }
 }
 

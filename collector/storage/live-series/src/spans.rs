@@ -17,8 +17,9 @@ use crate::limits::{ADDRESSES_MAX, COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUC
 use crate::numbers;
 use crate::table::{FamilyKind, Table};
 use basics::{TextHash, Timestamp};
-use model::{ENVIRONMENT_LABELS, 
-    DecodedRecords, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind, SpanStatus, Stream,
+use model::{
+    DecodedRecords, ENVIRONMENT_LABELS, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind,
+    SpanStatus, Stream,
 };
 use reader::SpanReader;
 use repeats::Repeats;
@@ -495,9 +496,12 @@ impl Table {
         if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, callee_span) {
             return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
         }
-        if let Some(count) =
-            self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), environment: Arc::default(), ..rest }, measured, callee_span)
-        {
+        if let Some(count) = self.count_edge_in(
+            Tier::Rest,
+            &Edge { client: OTHER.into(), environment: Arc::default(), ..rest },
+            measured,
+            callee_span,
+        ) {
             self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
         }
     }
@@ -514,7 +518,12 @@ impl Table {
             Some(places) => places,
             None => {
                 let connection = edge.connection.unwrap_or("");
-                let labels = [("client", &*edge.client), ("connection_type", connection), (ENVIRONMENT_LABELS[0], &edge.environment), ("server", &*edge.server)];
+                let labels = [
+                    ("client", &*edge.client),
+                    ("connection_type", connection),
+                    (ENVIRONMENT_LABELS[0], &edge.environment),
+                    ("server", &*edge.server),
+                ];
                 let slots = self.counted_series(OF_EDGE, &labels, tier, measured.received)?;
                 let carry = Carry::of_hash(self.counted.edges.hasher().hash_one(edge));
                 self.counted.edges.entry(edge.clone()).or_insert(Places { slots, carry })

@@ -311,7 +311,11 @@ fn bridge_path(kind: Kind, method: &Method, route: &str) -> Option<String> {
     match (kind, method.as_str(), segments.as_slice()) {
         (Kind::Cache, "GET", ["overview" | "hot" | "key" | "keys" | "databases" | "slow-commands"])
         | (Kind::Cache, "DELETE", ["key"]) => Some(format!("/v1/{route}")),
-        (Kind::Queue, "GET", ["topics"] | ["topics", _, "subscriptions", _, "dead-letters" | "messages" | "consumers"])
+        (
+            Kind::Queue,
+            "GET",
+            ["topics"] | ["topics", _, "subscriptions", _, "dead-letters" | "messages" | "consumers"],
+        )
         | (Kind::Queue, "POST", ["topics", _, "messages"] | ["topics", _, "subscriptions", _, "purge"])
         | (Kind::Queue, "POST", ["topics", _, "subscriptions", _, "dead-letters", "redrive" | "delete"]) => {
             Some(format!("/api/v1/queue/{route}"))

@@ -55,7 +55,8 @@ fn list(ctx: &QueryContext<'_>, params: ExceptionsParams) -> Result<BufferedResp
     let interval = round_interval(range.end.since(first), TREND_BUCKETS);
     let width = i64::try_from(interval.as_nanos()).unwrap_or(i64::MAX);
     let trend_start = Timestamp(first.0.saturating_sub(first.0.rem_euclid(width)));
-    let bucket_of = |time: Timestamp| usize::try_from(time.since(trend_start).as_nanos() / interval.as_nanos()).unwrap_or(0);
+    let bucket_of =
+        |time: Timestamp| usize::try_from(time.since(trend_start).as_nanos() / interval.as_nanos()).unwrap_or(0);
     let (listed, rest) = found.groups.split_at(limit.min(found.groups.len()));
     let groups = listed.iter().chain(rest.iter().filter(|group| group.is_new).take(limit)).map(|group| {
         let mut trend = vec![0; bucket_of(Timestamp(range.end.0.saturating_sub(1))) + 1];

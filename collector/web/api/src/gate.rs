@@ -12,8 +12,10 @@ use api_core::state::Routes;
 use api_core::time_param;
 use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
-use insights::{Environments, ChangeKind, Doubt, Effect, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
-use model::{Environment, TimeRange, Present, Signal};
+use insights::{
+    ChangeKind, Doubt, Effect, Environments, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict,
+};
+use model::{Environment, Present, Signal, TimeRange};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;

@@ -9,8 +9,8 @@ use crate::collectors::{self, BucketCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
-    alerting, backup, bridges, environments, exceptions, federation, findings, gate, incidents, ingestion, journey, records, saved_views,
-    services, statements, traces,
+    alerting, backup, bridges, environments, exceptions, federation, findings, gate, incidents, ingestion, journey,
+    records, saved_views, services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};

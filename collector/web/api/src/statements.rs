@@ -34,7 +34,9 @@ struct StatementsParams {
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/statements", "Database statements, by their total time")
         .named("analysis", "list_statements")
-        .description("Reads `db.query.text` or `db.statement` of spans. The commands of caches such as Redis are left out.")
+        .description(
+            "Reads `db.query.text` or `db.statement` of spans. The commands of caches such as Redis are left out.",
+        )
         .json::<Statements>(200, "The statements.");
     add_query(routes, operation, "statements", list);
 }

@@ -154,7 +154,9 @@ impl SignIn {
         let origin = provider.config.public_origin();
         // The provider sends people back to the public URL, where a cookie set under another name would be missing.
         if request.headers.get(ORIGIN).is_none_or(|own| own != origin.as_str()) {
-            return Ok(json_response(&LoginPage { url: format!("{origin}{}{return_to}", provider.config.base_path()) }));
+            return Ok(json_response(&LoginPage {
+                url: format!("{origin}{}{return_to}", provider.config.base_path()),
+            }));
         }
         let login = BrowserKey::random();
         let url = provider.login_url(&login, params.other_account.then_some("login")).await;

@@ -22,11 +22,13 @@ async fn text(response: Response<ResponseBody>) -> String {
 #[tokio::test]
 async fn every_address_of_the_page_is_the_page() {
     let page = text(ask("/ui/", &[]).unwrap()).await;
-    assert!(page.contains("/ui/index.js") && !page.contains("<script>"), "{page}");
-    for path in ["/ui/logs", "/ui/service/cart.shop", "/ui/trace/4bf92f3577b34da6a3ce929d0e0e4736"] {
+    assert!(page.contains("\"./index.js") && !page.contains("<script>"), "{page}");
+    for (path, up) in
+        [("/ui/logs", ""), ("/ui/service/cart.shop", "../"), ("/ui/trace/4bf92f3577b34da6a3ce929d0e0e4736", "../")]
+    {
         let response = ask(path, &[]).unwrap();
         assert_eq!(response.headers()[CONTENT_TYPE], "text/html; charset=utf-8");
-        assert_eq!(text(response).await, page, "{path}");
+        assert_eq!(text(response).await, page.replace("\"./", &format!("\"./{up}")), "{path}");
     }
 }
 
@@ -35,7 +37,7 @@ fn the_port_alone_leads_to_the_page_and_the_api_is_left_alone() {
     let response = ask("/", &[]).unwrap();
     assert_eq!(
         (response.status(), &response.headers()[LOCATION]),
-        (StatusCode::TEMPORARY_REDIRECT, &HeaderValue::from_static("/ui/"))
+        (StatusCode::TEMPORARY_REDIRECT, &HeaderValue::from_static("ui/"))
     );
     assert!(ask("/api/v1/logs/search", &[]).is_none());
     assert!(ask("/uix", &[]).is_none());
@@ -69,5 +71,5 @@ async fn senders_find_their_ports() {
 #[test]
 fn a_link_to_the_graph_of_prometheus_leads_to_the_chart() {
     let response = ask("/graph?g0.expr=a+%2B+b&g0.tab=1", &[]).unwrap();
-    assert_eq!(response.headers()[LOCATION], "/ui/metrics?q=a+%2B+b");
+    assert_eq!(response.headers()[LOCATION], "ui/metrics?q=a+%2B+b");
 }

@@ -5,8 +5,9 @@ import { defineConfig } from 'vitest/config';
 /** Where `npm run dev` finds a running collector. */
 const collector = process.env.OUTRIGGER_URL ?? 'http://127.0.0.1:7070';
 
-export default defineConfig({
-  base: '/ui/',
+export default defineConfig(({ command }) => ({
+  // Relative addresses work below any path of a reverse proxy.
+  base: command === 'build' ? './' : '/ui/',
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
     outDir: '../dist',
@@ -50,4 +51,4 @@ export default defineConfig({
     },
   },
   test: { environment: 'happy-dom', include: ['src/**/*.test.{ts,tsx}'] },
-});
+}));

@@ -58,11 +58,21 @@ const READ_CART: Peer = Peer {
 };
 const READ_STOCK: Peer = Peer {
     name: "SELECT stock",
-    attributes: &[("db.system.name", "postgresql"), ("db.namespace", "stock"), ("db.operation.name", "SELECT")],
+    attributes: &[
+        ("db.system.name", "postgresql"),
+        ("db.namespace", "stock"),
+        ("db.operation.name", "SELECT"),
+        ("db.query.text", "SELECT quantity FROM stock WHERE sku = $1"),
+    ],
 };
 const WRITE_STOCK: Peer = Peer {
     name: "UPDATE stock",
-    attributes: &[("db.system.name", "postgresql"), ("db.namespace", "stock"), ("db.operation.name", "UPDATE")],
+    attributes: &[
+        ("db.system.name", "postgresql"),
+        ("db.namespace", "stock"),
+        ("db.operation.name", "UPDATE"),
+        ("db.query.text", "UPDATE stock SET quantity = quantity - $1 WHERE sku = $2"),
+    ],
 };
 const WRITE_ORDER: Peer = Peer {
     name: "INSERT orders",
@@ -70,6 +80,7 @@ const WRITE_ORDER: Peer = Peer {
         ("db.system.name", "postgresql"),
         ("db.namespace", "orders"),
         ("db.operation.name", "INSERT"),
+        ("db.query.text", "INSERT INTO orders (id, total) VALUES ($1, $2)"),
         ("server.address", "orders-db"),
     ],
 };

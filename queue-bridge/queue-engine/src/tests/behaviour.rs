@@ -522,6 +522,26 @@ fn a_lease_takes_its_time_across_a_restart_although_the_wall_clock_jumped_before
 }
 
 #[test]
+fn the_oldest_message_has_its_own_time_within_a_part_and_is_shown_without_a_lease() {
+    let queue = Queue::new();
+    queue.subscribe("slow");
+    queue.publish_ids(&["a"]);
+    queue.clock.pass(200 * SECOND);
+    let later = queue.clock.now();
+    queue.publish_ids(&["b", "c"]);
+    queue.engine.checkpoint().unwrap();
+    queue.settle("slow", queue.pull("slow", 1)[0].receipt, Action::Ack);
+    assert_eq!(queue.engine.topics(None)[0].subscriptions[0].oldest_at, Some(later));
+    let peeked =
+        queue.with("slow", |of| queue.engine.peek(of, crate::PageSize { messages: 5, bytes: 1 << 20 })).unwrap();
+    assert_eq!(
+        peeked.iter().map(|one| (one.message.sequence(), one.is_leased)).collect::<Vec<_>>(),
+        [(2, false), (3, false)]
+    );
+    assert_eq!(queue.pull_ids("slow", 5), ["b", "c"]);
+}
+
+#[test]
 fn messages_expire_by_time_and_not_by_a_pull() {
     let queue = Queue::new();
     queue.subscribe("idle");

@@ -29,6 +29,16 @@ fn a_caller_adds_no_pipe_template_or_long_window() {
 }
 
 #[test]
+fn a_search_in_one_environment_labels_its_alert() {
+    let is_labelled =
+        |q: &str| SavedRule::file_of(&[with("q", json!(q)).unwrap()]).contains(r#"labels: { environment: "qa" }"#);
+    assert!(is_labelled("level:error (deployment.environment.name=qa OR deployment.environment=qa)"));
+    assert!(
+        !is_labelled("deployment.environment.name=qa OR level:error") && !is_labelled("NOT deployment.environment=qa")
+    );
+}
+
+#[test]
 fn the_exported_file_has_the_rules_as_they_were_typed() {
     let name = "결제 \"x\": {{ y }} # \\ '";
     let rules = [with("name", json!(name)).unwrap(), with("q", json!("a OR \"{{ b }}: #\"")).unwrap()];

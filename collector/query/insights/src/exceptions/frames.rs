@@ -119,7 +119,11 @@ fn rust<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
     let (file, line) = file_and_line(line.strip_prefix("at ").filter(|_| number.parse::<u32>().is_ok())?);
     // A full backtrace has the address before the function, and a hash after it.
     let function = function.rsplit(" - ").next().unwrap_or(function);
-    Some((function.rsplit_once("::h").filter(|(_, hash)| hash.len() == 16).map_or(function, |(name, _)| name), file, line))
+    Some((
+        function.rsplit_once("::h").filter(|(_, hash)| hash.len() == 16).map_or(function, |(name, _)| name),
+        file,
+        line,
+    ))
 }
 
 /// `at shop.Cart.pay(Cart.java:7)`, `at pay (/app/cart.js:7:3)`, `at /app/cart.js:7:3`, `at Shop.Cart.Pay() in Cart.cs:line 7`.
@@ -138,9 +142,13 @@ fn at(line: &str) -> Option<Place<'_>> {
     let (file, number) = file_and_line(location.rsplit_once(')').map_or(location, |(location, _)| location));
     match function.strip_suffix(' ') {
         // Without a line, it is a built-in function of JavaScript.
-        Some(function) => number.map(|_| (function.trim_start_matches("Object.").trim_end_matches("<anonymous>"), file, number)),
+        Some(function) => {
+            number.map(|_| (function.trim_start_matches("Object.").trim_end_matches("<anonymous>"), file, number))
+        }
         // A module or a class loader may come first.
-        None => Some((function.rsplit('/').next().unwrap_or(function), if number.is_some() { file } else { "" }, number)),
+        None => {
+            Some((function.rsplit('/').next().unwrap_or(function), if number.is_some() { file } else { "" }, number))
+        }
     }
 }
 
@@ -149,7 +157,8 @@ fn go<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
     let location = line.strip_prefix(['\t', ' '])?.trim_start();
     let (file, number) = file_and_line(location.split(" +0x").next().unwrap_or(location));
     let function = previous.strip_suffix(')').and_then(|call| call.rsplit_once('(')).map_or(previous, |(name, _)| name);
-    (file.ends_with(".go") && number.is_some() && !previous.starts_with("created by ")).then_some((function, file, number))
+    (file.ends_with(".go") && number.is_some() && !previous.starts_with("created by "))
+        .then_some((function, file, number))
 }
 
 /// `from app/cart.rb:7:in 'Cart#pay'`.
@@ -176,7 +185,8 @@ fn is_library(function: &str, file: &str) -> bool {
         }
     }
     // Generated classes have a number in their names, and no source.
-    let is_generated = file.is_empty() && (function.contains("$$") || function.contains("$Proxy") || !function.contains('.'));
+    let is_generated =
+        file.is_empty() && (function.contains("$$") || function.contains("$Proxy") || !function.contains('.'));
     is_generated
         || (file.starts_with('<') && file.ends_with('>') && file != "<stdin>")
         || file.starts_with("library/")

@@ -1,7 +1,7 @@
 //! Reads the exceptions of log records and span events, and sorts them into groups.
 
-use super::frames::{Frame, innermost};
 use super::ExceptionExample;
+use super::frames::{Frame, innermost};
 use crate::findings::trace_key;
 use crate::gate::VERSION_FIELD;
 use crate::text_attributes::TextAttributes;
@@ -98,14 +98,17 @@ impl Accumulator for Reader {
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let (columns, batch) = (matches.columns(), matches.columns().batch());
         let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events));
-        let has_exception = |row: &usize| events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")));
+        let has_exception = |row: &usize| {
+            events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")))
+        };
         let rows: Vec<usize> = matches.rows().filter(has_exception).collect();
         guard.spend(matches.count())?;
         if rows.is_empty() {
             return Ok(());
         }
         // Few row groups need these.
-        let (times, ..) = (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.span_ids(), columns.severity());
+        let (times, ..) =
+            (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.span_ids(), columns.severity());
         columns.spans().into_iter().for_each(|spans| _ = (spans.statuses(), columns.body()));
         if matches.is_damaged() {
             return Ok(());
@@ -142,7 +145,8 @@ impl Reader {
         let (kind, message, stack) = (cut(kind, NAME_BYTES_MAX), cut(message, MESSAGE_BYTES_MAX), cut_stack(stack));
         let (service, frame, trace_id) = (stream.service_id(), innermost(stack), columns.trace_id(row));
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
-        let shape = if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |one| one.shape) };
+        let shape =
+            if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |one| one.shape) };
         let example = || ExceptionExample {
             time: Timestamp(time),
             signal: columns.signal(),
@@ -194,7 +198,8 @@ impl Reader {
 /// without a name.
 fn id_of(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let place = frame.map(|frame| (frame.function, frame.file_name(), frame.line.filter(|_| frame.function.is_empty())));
+    let place =
+        frame.map(|frame| (frame.function, frame.file_name(), frame.line.filter(|_| frame.function.is_empty())));
     (service, super::short_type(kind), place, shape).hash(&mut hasher);
     hasher.finish()
 }

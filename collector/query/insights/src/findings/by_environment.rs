@@ -7,7 +7,9 @@
 //!
 //! Start at [`findings`].
 
-use super::{Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, compared_from, look};
+use super::{
+    Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, compared_from, look,
+};
 use crate::environments::Environments;
 use executor::{QueryError, QueryGuard};
 use model::{ENVIRONMENT_KEYS, Environment, SeriesOfEnvironment, SeriesSource, TimeRange};
@@ -66,7 +68,8 @@ pub fn findings(
 impl FindingsResult {
     /// A service that begins to state its environment has not stopped, although its records without one have.
     fn forget_silence_of(&mut self, has_moved: impl Fn(&str) -> bool) {
-        let is_stop = |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(&fault.service);
+        let is_stop =
+            |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(&fault.service);
         let ids: Vec<String> = self.faults.iter().filter(is_stop).map(|fault| fault.incident.clone()).collect();
         self.incidents.retain(|incident| !ids.contains(&incident.id));
         self.faults.retain(|fault| !ids.contains(&fault.incident));

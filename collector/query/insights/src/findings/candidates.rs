@@ -148,7 +148,14 @@ impl Search<'_> {
                 }
             }
             examples.truncate(EXAMPLES_MAX);
-            let candidate = Candidate { operations, episode, trouble: Trouble::Failure, examples, is_faint: false, is_brief: false };
+            let candidate = Candidate {
+                operations,
+                episode,
+                trouble: Trouble::Failure,
+                examples,
+                is_faint: false,
+                is_brief: false,
+            };
             self.found.extend(Some(candidate).filter(|candidate| !candidate.operations.is_empty()));
         }
     }

@@ -330,7 +330,8 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
             // Work that fails or is slow logs other lines than it did.
             let is_of_lines = one.fault().is_some_and(|fault| fault.detail_of(DetailKind::MissingLines).is_some());
             let is_troubled = |other: &Found| {
-                matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay)) && other.finding.service() == one.finding.service()
+                matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay))
+                    && other.finding.service() == one.finding.service()
             };
             is_explained(one, true) || (is_of_lines && group.iter().any(is_troubled))
         }

@@ -120,7 +120,9 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
     let has_come_back = |known: &TrackedIncident| {
         let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
         known.id == incident.id
-            || (is_recent && known.environment == incident.environment && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
+            || (is_recent
+                && known.environment == incident.environment
+                && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
     };
     let earlier = all.iter().rposition(has_come_back).map(|place| all.remove(place));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
@@ -143,12 +145,15 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
 impl TrackedIncident {
     /// Takes the current state of its findings. One that the result lacks stays as it was.
     fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
-        let missing = self.findings.iter().filter(|old| findings.iter().all(|one| unmarked_id(one) != unmarked_id(old)));
+        let missing =
+            self.findings.iter().filter(|old| findings.iter().all(|one| unmarked_id(one) != unmarked_id(old)));
         let missing: Vec<Finding> =
             missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
         // A value that sinks from alarming to notable has not recovered.
         let was_urgent = |one: &Finding| {
-            self.findings.iter().any(|old| unmarked_id(old) == unmarked_id(one) && old.until().is_none() && is_tracked(old))
+            self.findings
+                .iter()
+                .any(|old| unmarked_id(old) == unmarked_id(one) && old.until().is_none() && is_tracked(old))
         };
         let goes_on =
             findings.iter().chain(&missing).any(|one| is_urgent(one) || (one.until().is_none() && was_urgent(one)));

@@ -57,12 +57,16 @@ pub(super) fn add(
 fn shows(known: &Found, group: &ExceptionGroup) -> bool {
     let (finding, service) = (&known.finding, &*group.service);
     let is_there = finding.service() == service
-        || known.fault().is_some_and(|fault| fault.reporter() == service || fault.passed_on_by.iter().any(|one| **one == *service));
+        || known
+            .fault()
+            .is_some_and(|fault| fault.reporter() == service || fault.passed_on_by.iter().any(|one| **one == *service));
     let names = known.fault().and_then(|fault| fault.detail_of(DetailKind::Exception)).map(|detail| &detail.names);
     let is_of_type = names.is_some_and(|names| names.iter().any(|name| short_type(name) == short_type(&group.kind)));
     let hits = group.occurrences.iter().filter(|(_, trace)| known.hits_trace(*trace)).count();
     hits * 2 > group.occurrences.len()
-        || (is_there && finding.times().end >= group.first && (is_of_type || begin_together(finding.since(), group.first)))
+        || (is_there
+            && finding.times().end >= group.first
+            && (is_of_type || begin_together(finding.since(), group.first)))
 }
 
 /// When a group ended; `None` while it goes on.
@@ -82,7 +86,9 @@ fn of_spans(
     let query = format!("{query} {names} status:error");
     // A span begins before its exception.
     let Some((_, times)) = count_matches(inquiry, evidence.spans, &query, inquiry.window())? else { return Ok(None) };
-    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else { return Ok(None) };
+    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
+        return Ok(None);
+    };
     let fault = Fault {
         operations: group.failed_operations.clone(),
         until: end_of(inquiry, group),
@@ -101,7 +107,9 @@ fn of_logs(
 ) -> Result<Option<Finding>, QueryError> {
     let (window, until) = (inquiry.window(), end_of(inquiry, group));
     let Some((records, times)) = count_matches(inquiry, sources.logs, query, window)? else { return Ok(None) };
-    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else { return Ok(None) };
+    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
+        return Ok(None);
+    };
     let Some(filter) = inquiry.parse(query, Signal::Logs) else { return Ok(None) };
     let counted = TimeRange { start: since, ..window };
     Ok(Some(Finding::Pattern(Box::new(NewPattern {

@@ -309,7 +309,8 @@ impl Reading {
             _ => !recurs || kind == FaultKind::Memory,
         };
         // A backlog grows from some moment between two values.
-        let calm = earlier.last().filter(|_| kind == FaultKind::Backlog).map(|(time_ms, _)| Timestamp::from_millis(*time_ms));
+        let calm =
+            earlier.last().filter(|_| kind == FaultKind::Backlog).map(|(time_ms, _)| Timestamp::from_millis(*time_ms));
         let since = calm.map_or(since, |calm| calm.saturating_add(since.since(calm) / 2));
         let queue = (kind == FaultKind::Backlog).then(|| Called { name: self.subject.clone(), kind: NodeKind::Queue });
         // A series that ends is no recovery, but an instance that is gone uses no CPU and no memory, and one that was

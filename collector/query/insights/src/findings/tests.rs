@@ -1,9 +1,12 @@
 mod causes;
+mod environments;
+mod exceptions;
 mod life;
 mod numbers;
 mod recorded;
 mod scene;
 mod sidecars;
+mod statements;
 mod stops;
 mod tenants;
 
@@ -23,9 +26,13 @@ fn minute(number: i64) -> i64 {
     NOW.0 - 120 * MINUTE + number * MINUTE
 }
 
-fn of_version(version: &str, mut record: Record) -> Record {
+fn of_version(version: &str, record: Record) -> Record {
+    with_resource("service.version", version, record)
+}
+
+fn with_resource(key: &str, value: &str, mut record: Record) -> Record {
     let mut stream = model::Stream::clone(&record.stream);
-    stream.resource.push(("service.version".into(), Value::Str(version.into())));
+    stream.resource.push((key.into(), Value::Str(value.into())));
     record.stream = Arc::new(stream);
     record
 }

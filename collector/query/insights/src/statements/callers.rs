@@ -78,7 +78,14 @@ pub(super) fn add_callers(
 fn caller_of(service: Box<str>, operation: Box<str>, mut calls: Vec<u64>) -> StatementCaller {
     calls.sort_unstable();
     let [calls_p50, calls_p90] = [50, 90].map(|percent| calls[(calls.len() * percent).div_ceil(100) - 1]);
-    StatementCaller { service, operation, requests: calls.len() as u64, calls: calls.iter().sum(), calls_p50, calls_p90 }
+    StatementCaller {
+        service,
+        operation,
+        requests: calls.len() as u64,
+        calls: calls.iter().sum(),
+        calls_p50,
+        calls_p90,
+    }
 }
 
 /// Counts the requests that begin in a range and end before `until`. False, with nothing counted, if not all could be read.
@@ -96,13 +103,17 @@ fn count(
     let (mut classes, mut spans) = (Classes::default(), HashMap::<u64, SampledSpan, TextHash>::default());
     for (classifier, read) in scan.outputs {
         let numbers = classes.absorb(&classifier.classes);
-        spans.extend(read.into_iter().map(|(key, span)| (key, SampledSpan { class: numbers[span.class as usize], ..span })));
+        spans.extend(
+            read.into_iter().map(|(key, span)| (key, SampledSpan { class: numbers[span.class as usize], ..span })),
+        );
     }
     let mut by_request: HashMap<(u64, u64), u64, TextHash> = HashMap::default();
     for (span, statement) in spans.values().filter_map(|span| Some((span, span.statement?))) {
         let parent_of = |span: &SampledSpan| spans.get_key_value(&span.parent?);
         let mut above = std::iter::successors(parent_of(span), |(_, span)| parent_of(span)).take(DEPTH_MAX);
-        if let Some((key, _)) = above.find(|(_, one)| classes[one.class].is_request()).filter(|(_, one)| one.end <= until.0) {
+        if let Some((key, _)) =
+            above.find(|(_, one)| classes[one.class].is_request()).filter(|(_, one)| one.end <= until.0)
+        {
             *by_request.entry((statement, *key)).or_default() += 1;
         }
     }
@@ -148,11 +159,15 @@ impl Accumulator for Reader {
         let Some(spans) = columns.spans() else { return Ok(()) };
         guard.spend(matches.count() * 128)?;
         let (rows, statements) = (self.classifier.classify(columns, matches.rows()), StatementColumns::of(columns));
-        held.take((rows.len() * 4 * size_of::<(u64, SampledSpan)>()) as u64 + 2 * (self.classifier.memory_bytes() - known_bytes))?;
+        held.take(
+            (rows.len() * 4 * size_of::<(u64, SampledSpan)>()) as u64
+                + 2 * (self.classifier.memory_bytes() - known_bytes),
+        )?;
         let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
         for (row, class) in rows {
             let Some(key) = key_of(trace_ids.value(row), span_ids.value(row)) else { continue };
-            let statement = self.catalog.number_of(&statements, row, held)?.map(|number| self.catalog.entries[number].id);
+            let statement =
+                self.catalog.number_of(&statements, row, held)?.map(|number| self.catalog.entries[number].id);
             let end = columns.batch().times()[row].saturating_add(spans.durations()[row]);
             let parent = key_of(trace_ids.value(row), parent_ids.value(row));
             self.spans.push((key, SampledSpan { parent, class, end, statement }));

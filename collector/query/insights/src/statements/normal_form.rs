@@ -58,13 +58,19 @@ fn space_length(text: &str) -> Option<usize> {
 fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
     let is_operand = before.ends_with(['=', '<', '>', '(', '[', ',', ':']);
     let word = &text[..word_length(text)];
-    let follows = |keyword: &str| before.get(before.len().saturating_sub(keyword.len())..).is_some_and(|end| end.eq_ignore_ascii_case(keyword));
+    let follows = |keyword: &str| {
+        before.get(before.len().saturating_sub(keyword.len())..).is_some_and(|end| end.eq_ignore_ascii_case(keyword))
+    };
     match text.as_bytes() {
         [b'\'', ..] => Some(quoted_length(text, '\'')),
         [b'N' | b'E' | b'X' | b'B' | b'x' | b'b', b'\'', ..] => Some(1 + quoted_length(&text[1..], '\'')),
         // Each savepoint has a new name.
-        [first, ..] if follows("SAVEPOINT") => Some(if *first == b'"' { quoted_length(text, '"') } else { word.len() }).filter(|length| *length > 0),
-        [b'"', ..] if is_json => Some(quoted_length(text, '"')).filter(|length| !text[*length..].trim_start().starts_with(':')),
+        [first, ..] if follows("SAVEPOINT") => {
+            Some(if *first == b'"' { quoted_length(text, '"') } else { word.len() }).filter(|length| *length > 0)
+        }
+        [b'"', ..] if is_json => {
+            Some(quoted_length(text, '"')).filter(|length| !text[*length..].trim_start().starts_with(':'))
+        }
         [b'0'..=b'9', ..] => Some(number_length(text)),
         [b'-' | b'+' | b'.', b'0'..=b'9', ..] if is_operand => Some(1 + number_length(&text[1..])),
         [b'?', ..] | [b'$', b'0'..=b'9', ..] => Some(1 + text[1..].bytes().take_while(u8::is_ascii_digit).count()),
@@ -74,8 +80,11 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
             let tag = &text[..text[1..].find('$').filter(|end| word_length(&text[1..]) > *end)? + 2];
             Some(text[tag.len()..].find(tag).map_or(text.len(), |end| end + 2 * tag.len()))
         }
-        [b':' | b'@', next, ..] if !is_json && next.is_ascii_alphanumeric() && !before.ends_with('@') => Some(1 + word_length(&text[1..])),
-        _ => (is_operand && ["true", "false", "null"].iter().any(|value| word.eq_ignore_ascii_case(value))).then_some(word.len()),
+        [b':' | b'@', next, ..] if !is_json && next.is_ascii_alphanumeric() && !before.ends_with('@') => {
+            Some(1 + word_length(&text[1..]))
+        }
+        _ => (is_operand && ["true", "false", "null"].iter().any(|value| word.eq_ignore_ascii_case(value)))
+            .then_some(word.len()),
     }
 }
 
@@ -87,7 +96,9 @@ fn word_length(text: &str) -> usize {
 fn number_length(text: &str) -> usize {
     let bytes = text.as_bytes();
     let is_inside = |at: &usize| {
-        bytes[*at].is_ascii_alphanumeric() || bytes[*at] == b'.' || (matches!(bytes[*at], b'-' | b'+') && matches!(bytes[*at - 1], b'e' | b'E'))
+        bytes[*at].is_ascii_alphanumeric()
+            || bytes[*at] == b'.'
+            || (matches!(bytes[*at], b'-' | b'+') && matches!(bytes[*at - 1], b'e' | b'E'))
     };
     1 + (1..bytes.len()).take_while(is_inside).count()
 }
@@ -97,7 +108,9 @@ fn quoted_length(text: &str, quote: char) -> usize {
     let mut characters = text.char_indices().skip(1).peekable();
     while let Some((at, character)) = characters.next() {
         // `'\'` is a whole text in standard SQL, as after ESCAPE.
-        if character == '\\' && !(at == 1 && text[2..].starts_with(quote) && !text[3..].starts_with(char::is_alphanumeric)) {
+        if character == '\\'
+            && !(at == 1 && text[2..].starts_with(quote) && !text[3..].starts_with(char::is_alphanumeric))
+        {
             characters.next();
         } else if character == quote && characters.next_if(|(_, next)| *next == quote).is_none() {
             return at + 1;

@@ -3,7 +3,9 @@
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
-use model::{AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
+use model::{
+    AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange,
+};
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::BTreeSet;

@@ -6,8 +6,8 @@ use crate::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
 use engine::{TableReader, TableWriter};
 use model::{
-    AddedAttribute, DecodedRecords, Environment, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole,
-    ServiceId, Signal, SpanKind, SpanStatus, Stream, Value, ValueKind,
+    AddedAttribute, DecodedRecords, Environment, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts,
+    ProxyRole, ServiceId, Signal, SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
 use std::collections::HashMap;
 use std::ops::Index;

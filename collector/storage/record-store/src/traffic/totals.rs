@@ -52,7 +52,10 @@ impl Totals {
 
     /// Forgets the spans of other classes.
     pub fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
-        (0..).zip(&mut self.by_class).filter(|(class, _)| !is_kept(*class)).for_each(|(_, total)| *total = Total::default());
+        (0..)
+            .zip(&mut self.by_class)
+            .filter(|(class, _)| !is_kept(*class))
+            .for_each(|(_, total)| *total = Total::default());
     }
 
     /// The classes that have spans, by number.

@@ -17,7 +17,7 @@ use api_types::alerting::{Alerting, AlertingCounts, RuleOrigin, SearchCurve, Sea
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, TenantName};
-use model::LabelSet;
+use model::{ENVIRONMENT_LABELS, Environment, LabelSet};
 use rules::{Alert, AlertState, GroupView, RuleKind, RuleQuery, RuleView, Search, Template};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -162,13 +162,18 @@ fn answer(
         for alert in &view.alerts {
             let labels = book.sent_labels(tenant, &alert.labels);
             let is_open = !params.open.is_empty() && params.open == id_of(&labels);
+            let is_elsewhere = state.environment.as_ref().is_some_and(|Environment(own)| {
+                let mut named = ENVIRONMENT_LABELS.into_iter().chain(["environment"]).map(|label| labels.get(label));
+                named.any(|name| !name.is_empty() && *name != **own)
+            });
             if is_open
-                || is_meant(
-                    &params.service,
-                    &words,
-                    view,
-                    [labels_of(labels.iter()), labels_of(alert.annotations.iter())],
-                )
+                || !is_elsewhere
+                    && is_meant(
+                        &params.service,
+                        &words,
+                        view,
+                        [labels_of(labels.iter()), labels_of(alert.annotations.iter())],
+                    )
             {
                 let silence = silences.silencing(tenant, &labels);
                 let unsilenced =

@@ -40,7 +40,8 @@ pub(crate) fn declare(routes: &mut Routes) {
             .named("bridges", "delete_cache_key")
             .query_parameter("key", KEY)
             .query_parameter("database", DATABASE),
-        get("databases", "The databases of a cache, with their numbers of keys").named("bridges", "list_cache_databases"),
+        get("databases", "The databases of a cache, with their numbers of keys")
+            .named("bridges", "list_cache_databases"),
         get("keys", "One step of a scan of the keys with a prefix")
             .named("bridges", "browse_cache_keys")
             .query_parameter("prefix", "The beginning of the keys, such as `user:`.")

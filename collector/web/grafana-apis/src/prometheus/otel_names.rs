@@ -8,8 +8,9 @@ use api_core::state::QueryState;
 use basics::TenantId;
 use live_series::FamilyView;
 use metric_store::ClassicView;
-use model::{Environment, SeriesOfEnvironment, 
-    FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
+use model::{
+    Environment, FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError,
+    SeriesOfEnvironment, SeriesSelection, SeriesSource,
 };
 use regex::Regex;
 
@@ -34,7 +35,11 @@ pub fn with_series<T>(
 ) -> Result<T, PrometheusError> {
     let series = state.metrics.history.snapshot(tenant.unwrap_or(TenantId::UNKNOWN));
     let families = || tenant.map(|tenant| state.metrics.latest.families(tenant)).unwrap_or_default();
-    work(&NamedSeries { series: ClassicView::of(&series), environment: state.environment.as_ref(), families: &families })
+    work(&NamedSeries {
+        series: ClassicView::of(&series),
+        environment: state.environment.as_ref(),
+        families: &families,
+    })
 }
 
 impl NamedSeries<'_> {

@@ -10,6 +10,13 @@ export const pages: Page[] = [
   { path: '/trace', under: '/traces', load: () => import('./pages/trace') },
   { path: '/compare-traces', under: '/traces', load: () => import('./pages/compare') },
   { path: '/compare-logs', under: '/logs', load: () => import('./pages/compare') },
+  { path: '/exceptions', name: { en: 'Exceptions', ko: '예외' }, key: 'e', load: () => import('./pages/exceptions') },
+  {
+    path: '/statements',
+    name: { en: 'Statements', ko: 'DB 쿼리' },
+    key: 'd',
+    load: () => import('./pages/statements'),
+  },
   { path: '/metrics', name: { en: 'Metrics', ko: '메트릭' }, key: 'm', load: () => import('./pages/metrics') },
   { path: '/alerts', name: { en: 'Alerts', ko: '알림' }, key: 'a', load: () => import('./pages/alerts') },
   { path: '/caches', name: { en: 'Caches', ko: '캐시' }, key: 'c', load: () => import('./pages/caches') },

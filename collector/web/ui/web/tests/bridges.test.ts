@@ -1,7 +1,9 @@
 // The pages of caches and queues, over what really happened to a cache and a queue.
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { accessibility, launch, open, WEB, type Look } from './browser';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { accessibility, launch, open, TARGET_SIZE, WEB, type Look } from './browser';
 import { PAYLOADS } from './payloads';
 
 const CACHE = process.env.OUTRIGGER_CACHE ?? '';
@@ -25,6 +27,16 @@ async function post(url: string, body: unknown, headers: Record<string, string> 
   return response.json();
 }
 
+/** Sends inline commands to the cache, and returns all replies. */
+async function redis(...commands: string[]): Promise<string> {
+  const { port } = (await (await fetch(`${CACHE}/v1/overview`)).json()) as { port: number };
+  const socket = connect(port, '127.0.0.1');
+  let replies = '';
+  socket.on('data', (chunk) => (replies += chunk)).write([...commands, 'QUIT', ''].join('\r\n'));
+  await once(socket, 'close');
+  return replies;
+}
+
 /** Publishes orders that billing rejects. */
 async function reject(numbers: number[], error: (number: number) => string): Promise<void> {
   for (const order of numbers)
@@ -46,7 +58,7 @@ async function reject(numbers: number[], error: (number: number) => string): Pro
 test('an unused cache and an empty queue say what to do', async () => {
   for (const [path, command] of [
     ['/ui/caches', 'redis-cli'],
-    ['/ui/queues', '/api/v1/queue/topics/orders/messages'],
+    ['/ui/queues', `${WEB}/api/v1/queues/local/topics/orders/messages`],
   ] as const) {
     const { page, context, troubles } = await open(browser, path);
     await page.locator('pre', { hasText: command }).waitFor();
@@ -66,11 +78,119 @@ test('the page of caches shows rates, hits, namespaces, the keys that are used m
   clearInterval(use);
   await page.locator('.hot tbody a', { hasText: 'user:7' }).first().click();
   await page.locator('.look pre', { hasText: 'name 7' }).waitFor();
-  expect(await page.locator('.look .bar').innerText()).toMatch(/^user:7 string, 6 B, expires in 9 min/);
+  expect(await page.locator('.look .content .bar').innerText()).toMatch(/^user:7 string, 6 B, expires in 9 min/);
   await page.getByRole('textbox', { name: 'Look up a key' }).fill('user:absent');
   await page.keyboard.press('Enter');
   await page.getByText('key not found').waitFor();
   expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('keys are browsed by database and prefix, one step at a time, and a key of any type is shown and deleted', async () => {
+  const many = Array.from({ length: 6000 }, (_, number) => `SET page:${number} x`);
+  await redis('SELECT 1', 'RPUSH job:mail:due first second', 'HSET job:owner name kim', 'SELECT 2', ...many);
+  const { page, context, troubles } = await open(browser, '/ui/caches?db=2');
+  await page.locator('.folder li', { hasText: /page:….*at least/ }).waitFor();
+  await page.getByRole('button', { name: 'Load more' }).click();
+  await page.locator('.folder li', { hasText: /page:…6,000 keys/ }).waitFor();
+
+  await page.getByLabel('Database').selectOption('1');
+  await page.locator('.folder a', { hasText: 'job:…' }).click();
+  await page.locator('.folder a', { hasText: 'job:owner' }).click();
+  await page.locator('.content tr', { hasText: 'namekim' }).waitFor();
+  await page.locator('.folder a', { hasText: 'job:mail:…' }).click();
+  await page.locator('.folder a', { hasText: 'job:mail:due' }).click();
+  await page.reload();
+  await page.locator('.content tr', { hasText: 'second' }).waitFor();
+  await page.getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('alertdialog', { name: 'Permanently delete job:mail:due from database 1?' }).waitFor();
+  expect(await accessibility(page)).toEqual([]);
+  expect(await redis('SELECT 1', 'EXISTS job:mail:due')).toContain(':1');
+  await page.getByRole('button', { name: 'Delete permanently' }).click();
+  await page.getByText('No keys have this prefix.').waitFor();
+  expect(await redis('SELECT 1', 'EXISTS job:mail:due')).toContain(':0');
+
+  // A backend may refuse one command and allow the others.
+  const error = { message: "ERR unknown command 'SLOWLOG'" };
+  await page.route('**/slow-commands', (route) => route.fulfill({ status: 409, json: { error } }));
+  await page.goto(`${WEB}/ui/caches?db=1`);
+  await page.locator('.slow-commands').getByText(error.message).waitFor();
+  await page.locator('.folder a', { hasText: 'job:…' }).waitFor();
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('a subscription shows its history, consumers and messages, and publish and purge ask first', async () => {
+  const mails = `${QUEUE}/api/v1/queue/topics/mails`;
+  await post(`${mails}/messages/batch`, { messages: [{ data: 'to kim' }, { data: 'to lee' }] });
+  await post(
+    `${mails}/subscriptions/mailer/pull`,
+    { max_messages: 1, lease_ms: 600_000 },
+    { 'user-agent': 'mailer/2' },
+  );
+  const { page, context, troubles } = await open(browser, '/ui/queues');
+  // A message in flight is no evidence that consumers keep up.
+  await page.locator('.finding h1', { hasText: '1 waiting, 1 in flight' }).waitFor();
+  await page.getByRole('link', { name: 'mailer' }).click();
+  await page.locator('.consumers tr', { hasText: 'mailer/2' }).waitFor();
+  await page.locator('.unsettled li', { hasText: /to kim.*In flight/ }).waitFor();
+
+  await page.getByRole('button', { name: 'New message' }).click();
+  await page.getByLabel('Content type').fill('text/csv');
+  await page.getByRole('textbox', { name: 'Payload' }).fill('to,park');
+  await page.getByRole('button', { name: 'Publish' }).click();
+  await page.getByRole('alertdialog', { name: 'Publish 1 message to mails, which has 1 subscription?' }).waitFor();
+  expect(await accessibility(page)).toEqual([]);
+  await page.getByRole('button', { name: 'Publish now' }).click();
+  await page.locator('.unsettled li', { hasText: 'to,park' }).getByRole('button').click();
+  await page.locator('.unsettled pre', { hasText: 'content-type: text/csv' }).waitFor();
+
+  const error = { message: 'this credential lacks the scope `queue`, or may not use it for this tenant' };
+  await page.route('**/purge', (route) => route.fulfill({ status: 403, json: { error } }), { times: 1 });
+  await page.getByRole('button', { name: 'Purge' }).click();
+  await page.getByRole('alertdialog', { name: '3 messages from mailer in mails' }).waitFor();
+  await page.getByRole('button', { name: 'Purge permanently' }).click();
+  await page.getByRole('alertdialog').getByText('scope `queue`').waitFor();
+  await page.getByRole('button', { name: 'Purge permanently' }).click();
+  await page.getByText('3 messages purged').waitFor();
+  await page.getByText('No messages are waiting').waitFor();
+
+  // The metrics are sampled every 15 seconds.
+  await vi.waitFor(
+    async () => {
+      await page.reload();
+      await page.locator('.history canvas').first().waitFor({ timeout: 2000 });
+    },
+    { timeout: 60_000 },
+  );
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('an old message without acknowledgements makes a subscription stuck, which is listed first', async () => {
+  const { page, context } = await open(browser, '/ui/caches');
+  // Real ages and rates would take minutes.
+  const subscription = (name: string, oldest_age_ms: number) => ({
+    name,
+    oldest_age_ms,
+    depth: 9,
+    in_flight: 1,
+    dead_letters: 0,
+  });
+  const topics = [
+    { name: 'mails', messages: 9, subscriptions: [subscription('audit', 500), subscription('mailer', 120_000)] },
+  ];
+  const rate = (name: string, value: string) => ({ metric: { topic: 'mails', subscription: name }, value: [0, value] });
+  const result = [rate('', '2'), rate('audit', '2'), rate('mailer', '0')];
+  await page.route('**/topics', (route) => route.fulfill({ json: { topics } }));
+  await page.route('**/api/v1/query?*', (route) => route.fulfill({ json: { data: { result } } }));
+  await page.getByRole('link', { name: 'Queues' }).click();
+  await page.locator('.finding h1', { hasText: 'mailer is stuck' }).waitFor();
+  const states = await page.locator('.queues tbody tr').evaluateAll((rows) => rows.map((row) => row.dataset.state));
+  expect(states).toEqual(['stuck', 'keeping-up']);
+  expect(await accessibility(page)).toEqual([]);
+  await page.locator('[data-state=stuck] a').click();
+  await page.locator('.trail', { hasText: 'mailer' }).waitFor();
   await context.close();
 });
 
@@ -79,7 +199,7 @@ test('dead letters are grouped, link to their trace, are redriven singly or toge
   await reject([4], () => 'the card is closed');
   const { page, context, troubles } = await open(browser, '/ui/queues');
   await page.locator('.finding a', { hasText: '4 dead letters' }).click();
-  const groups = page.locator('.group h2 b');
+  const groups = page.locator('.group h3 b');
   await groups.first().waitFor();
   expect(await groups.allInnerTexts()).toEqual(['order … has no address', 'the card is closed']);
   expect(await page.locator('.group li').first().getByRole('link', { name: 'Trace' }).getAttribute('href')).toBe(
@@ -131,7 +251,7 @@ test('nobody stumbles on either page, in both themes and languages and on a narr
         await page.screenshot({
           path: `${folder}/${name}-${look.theme ?? 'light'}-${look.language ?? 'en'}-${look.width ?? 1440}.png`,
         });
-      expect(await accessibility(page), `${name} ${JSON.stringify(look)}`).toEqual([]);
+      expect(await accessibility(page, TARGET_SIZE), `${name} ${JSON.stringify(look)}`).toEqual([]);
       const sideways = await page.evaluate(
         () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
       );
@@ -168,7 +288,7 @@ test('nothing that a key, a message or a consumer says does anything', { timeout
   expect(await page.locator('.group a').count(), 'no trace leads elsewhere').toBe(0);
   for (const text of PAYLOADS.filter((_, index) => index % 15 === 0)) {
     await page.goto(`${WEB}/ui/caches?key=${encodeURIComponent(text)}&bridge=${encodeURIComponent(text)}`);
-    await page.locator('.look .bar, .look [role=alert]').first().waitFor();
+    await page.locator('.look .content, .look [role=alert]').first().waitFor();
   }
   expect(await page.evaluate(() => 'hostile' in window || 'hostile' in {})).toBe(false);
   expect(troubles).toEqual([]);

@@ -6,7 +6,8 @@ import { expect } from 'vitest';
 
 /** The address of the server under test, set by the program that starts it. */
 export const WEB = wanted('OUTRIGGER_WEB');
-export const OTLP = wanted('OUTRIGGER_OTLP');
+/** Empty for tests that send nothing. */
+export const OTLP = process.env.OUTRIGGER_OTLP ?? '';
 
 export function wanted(name: string): string {
   const value = process.env[name];
@@ -71,12 +72,15 @@ export async function open(
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 
+/** A rule of WCAG 2.2, which axe-core leaves off by default. */
+export const TARGET_SIZE = { 'target-size': { enabled: true } };
+
 /** What people with a screen reader, a keyboard or weak eyes would stumble over. */
-export async function accessibility(page: Page): Promise<string[]> {
+export async function accessibility(page: Page, rules = {}): Promise<string[]> {
   // The policy of the page lets no inline script in; a debugger's evaluation is not bound by it.
   const { readFile } = await import('node:fs/promises');
   await page.evaluate(await readFile(AXE, 'utf8'));
-  const found = await page.evaluate(async () => {
+  const found = await page.evaluate(async (rules) => {
     const { axe } = window as unknown as {
       axe: {
         run: (
@@ -84,8 +88,8 @@ export async function accessibility(page: Page): Promise<string[]> {
         ) => Promise<{ violations: { id: string; nodes: { target: unknown; failureSummary?: string }[] }[] }>;
       };
     };
-    return (await axe.run({ resultTypes: ['violations'] })).violations;
-  });
+    return (await axe.run({ resultTypes: ['violations'], rules })).violations;
+  }, rules);
   return found.map(
     ({ id, nodes }) =>
       `${id}: ${nodes

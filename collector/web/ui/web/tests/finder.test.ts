@@ -35,7 +35,7 @@ const parameter = (page: Page, name: string) => new URL(page.url()).searchParams
 /** Types and presses Enter without waiting for the list. */
 async function find(page: Page, text: string, path: string): Promise<void> {
   await page.keyboard.press('Control+k');
-  await page.getByRole('combobox').waitFor();
+  await page.getByRole('dialog').getByRole('combobox').waitFor();
   await page.keyboard.type(text);
   await page.keyboard.press('Enter');
   await page.waitForURL((url) => url.pathname === `/ui${path}`);
@@ -59,7 +59,7 @@ test('every kind of name leads to its page by keyboard alone, in spite of typing
   // From inside the editor too. On the page of logs a service means its logs; the arrows reach its other pages.
   await page.locator('.cm-content').click();
   await page.keyboard.press('Meta+k');
-  await page.getByRole('combobox').fill('checkout');
+  await page.getByRole('dialog').getByRole('combobox').fill('checkout');
   await page.getByRole('option', { name: /^Service checkout Logs/, selected: true }).waitFor();
   await page.getByRole('option', { name: /^Service checkout Traces/ }).waitFor();
   await page.keyboard.press('ArrowDown');
@@ -77,7 +77,7 @@ test('a syllable under composition finds names, and its Enter opens nothing', as
   await page.keyboard.insertText('정');
   await input.send('Input.imeSetComposition', { text: '사', selectionStart: 1, selectionEnd: 1 });
   await page.getByRole('option', { name: /정산-배치/, selected: true }).waitFor();
-  await page.getByRole('combobox').dispatchEvent('keydown', { key: 'Enter', isComposing: true });
+  await page.getByRole('dialog').getByRole('combobox').dispatchEvent('keydown', { key: 'Enter', isComposing: true });
   await input.send('Input.insertText', { text: '산' });
   await page.locator('mark', { hasText: '정산' }).first().waitFor();
   expect(page.url()).toMatch(/\/ui\/services$/);
@@ -95,7 +95,7 @@ test('the finder is accessible in both themes and languages and on a narrow scre
       ['hostile', 'hostile'],
       ['paymnet', 'payment'],
     ] as const) {
-      await page.getByRole('combobox').fill(text);
+      await page.getByRole('dialog').getByRole('combobox').fill(text);
       await page.locator('[role=option] b', { hasText: shown }).nth(1).waitFor();
       expect(await accessibility(page), JSON.stringify(look)).toEqual([]);
     }

@@ -14,8 +14,21 @@ beforeAll(async () => {
   const now = Date.now();
   const time = (index: number) => String(BigInt(now - 60_000 + index * 100) * 1_000_000n);
   const batches = PAYLOADS.map((text, index) => {
-    const resource = { attributes: pairs({ 'service.name': text, 'service.version': text, [text]: text }) };
-    const attributes = pairs({ [text]: text, [`nested ${index}`]: { [text]: [text] } });
+    const resource = {
+      attributes: pairs({
+        'service.name': text,
+        'service.version': text,
+        'deployment.environment.name': index % 25 ? 'production' : text,
+        [text]: text,
+      }),
+    };
+    const attributes = pairs({
+      [text]: text,
+      [`nested ${index}`]: { [text]: [text] },
+      'exception.type': text,
+      'exception.message': text,
+      'exception.stacktrace': `Traceback (most recent call last):\n  File "${text}", line 1, in ${text}\n${text}`,
+    });
     const [trace, span] = [traceId(index), (index + 1).toString(16).padStart(16, 'b')];
     return {
       log: {
@@ -56,6 +69,16 @@ beforeAll(async () => {
                 status: { code: 2, message: text },
                 events: [{ timeUnixNano: time(index), name: text, attributes }],
                 links: [{ traceId: traceId(0), spanId: span, attributes }],
+              },
+              {
+                traceId: trace,
+                spanId: span.replace('b', 'c'),
+                parentSpanId: span,
+                name: text,
+                kind: 3,
+                startTimeUnixNano: time(index),
+                endTimeUnixNano: time(index + 1),
+                attributes: pairs({ 'db.system.name': 'postgresql', 'db.namespace': text, 'db.query.text': text }),
               },
             ],
           },
@@ -127,6 +150,19 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
   await look('/ui/traces?since=5m', '.found li');
   await look('/ui/compare-traces?since=5m&selected=status:error', '.comparison .book');
   for (const index of [0, 90, 120]) await look(`/ui/trace/${traceId(index)}`, '.spans li');
+  for (const path of ['/ui/exceptions', '/ui/statements']) {
+    await look(`${path}?since=5m`, '.groups th a');
+    await page.getByRole('button', { name: /^\d+ more$/ }).click();
+    await page.locator('.groups th a').nth(60).waitFor();
+    // Each is opened once.
+    await page.locator('.groups th a').evaluateAll(async (links) => {
+      for (const link of links as HTMLElement[]) {
+        link.click();
+        await new Promise((resolve) => setTimeout(resolve));
+      }
+    });
+    await page.locator('.groups > tbody:last-child .group-detail').waitFor();
+  }
   await look('/ui/ingest?since=5m', '.senders tbody tr');
   expect(await page.locator('.causes ul li').count()).toBeGreaterThan(3);
   await page.keyboard.press('v');

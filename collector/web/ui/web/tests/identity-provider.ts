@@ -42,7 +42,7 @@ export class IdentityProvider {
 
   constructor(
     tls: { key: Buffer; cert: Buffer },
-    private readonly redirectUri: string,
+    private readonly redirectUris: string[],
   ) {
     this.server = createServer(tls, (request: IncomingMessage, response: ServerResponse) => {
       if (this.isAway) request.socket.destroy();
@@ -65,7 +65,7 @@ export class IdentityProvider {
       jwks: { keys: pairs.map(({ privateKey }) => ({ ...privateKey.export({ format: 'jwk' }), kid: randomUUID() })) },
       clients: ALGORITHMS.map((algorithm) => ({
         client_id: algorithm,
-        redirect_uris: [this.redirectUri],
+        redirect_uris: this.redirectUris,
         id_token_signed_response_alg: algorithm,
         grant_types: ['authorization_code', 'refresh_token'],
         ...(algorithm === 'EdDSA' ? { token_endpoint_auth_method: 'none' } : { client_secret: CLIENT_SECRET }),

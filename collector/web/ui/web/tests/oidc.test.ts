@@ -10,6 +10,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { accessibility, keepPictures, launch, WEB } from './browser';
 import { certify, CLIENT_SECRET, IdentityProvider, listen } from './identity-provider';
+import { freePort, PREFIX, startNginx } from './nginx';
 
 const { OUTRIGGER_BIN = '', OUTRIGGER_CACHE = '', OUTRIGGER_QUEUE = '', OUTRIGGER_TOKEN = '' } = process.env;
 const ROLES = [
@@ -39,7 +40,7 @@ const elsewhere = createServer(tls, (request, response) => {
 let browser: Browser;
 let provider: IdentityProvider;
 let collector: ChildProcess | undefined;
-let [site, web, printed, otherPort] = ['', '', '', 0];
+let [site, siteWithPath, web, printed, otherPort] = ['', '', '', '', 0];
 
 async function stopCollector(): Promise<void> {
   if (collector?.kill()) await once(collector, 'exit');
@@ -116,7 +117,11 @@ beforeAll(async () => {
   writeFileSync(`${dir}/client.secret`, `${CLIENT_SECRET}\n`);
   writeFileSync(`${dir}/bridge.token`, OUTRIGGER_TOKEN);
   [site, otherPort] = [`https://outrigger.fleet.localhost:${await listen(proxy)}`, await listen(elsewhere)];
-  provider = new IdentityProvider(tls, `${site}/api/v1/session/callback`);
+  siteWithPath = `https://tools.fleet.localhost:${await freePort()}${PREFIX}`;
+  provider = new IdentityProvider(
+    tls,
+    [site, siteWithPath].map((url) => `${url}/api/v1/session/callback`),
+  );
   await provider.start('userinfo');
   await startCollector();
   browser = await launch();
@@ -273,6 +278,19 @@ test('an address that only userinfo verifies counts, and a refusal in other word
   await expectEnd(page, 'Your identity provider has ended this session.');
   expect(printed).toContain('no such token');
   expect(provider.refreshTokens.filter((secret) => printed.includes(secret))).toEqual([]);
+});
+
+test('a link survives the sign-in below a path of nginx', async () => {
+  await startCollector({ public_url: siteWithPath });
+  await startNginx(Number(new URL(siteWithPath).port), web, dir);
+  const [page, link] = [await newPage(), `${siteWithPath}/ui/service/cart?since=6h`];
+  const requested: string[] = [];
+  page.on('request', (request) => requested.push(request.url()));
+  await page.goto(link);
+  await signIn('seo', ['on-call'], page);
+  await page.getByRole('navigation').getByText('seo@example.com').waitFor();
+  expect(page.url()).toBe(link);
+  expect(requested.filter((url) => url.includes('//tools.') && !url.startsWith(`${siteWithPath}/`))).toEqual([]);
 });
 
 test('a wrong issuer and an untrusted provider are explained', async () => {

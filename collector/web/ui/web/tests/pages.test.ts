@@ -1,7 +1,7 @@
 // Every page, as an operator meets it.
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { accessibility, launch, open, OTLP, WEB, type Look } from './browser';
+import { accessibility, launch, open, OTLP, TARGET_SIZE, WEB, type Look } from './browser';
 import { figures, pairs, send, tell } from './shop.mjs';
 
 let browser: Browser;
@@ -36,11 +36,19 @@ const PAGES = [
   { name: 'traces', path: () => '/ui/traces?since=15m', there: '.found li' },
   { name: 'comparison', path: () => '/ui/compare-traces?since=15m&selected=status:error', there: '.diff tbody tr' },
   { name: 'trace', path: () => `/ui/trace/${trace}`, there: '.spans li' },
+  { name: 'exceptions', path: () => '/ui/exceptions?since=15m', there: '.groups th a', opened: '.group-detail .stack' },
+  { name: 'statements', path: () => '/ui/statements?since=15m', there: '.groups th a', opened: '.group-detail pre' },
   { name: 'metrics', path: () => '/ui/metrics?since=15m', there: '.metrics tbody tr' },
   {
     name: 'chart',
     path: () => `/ui/metrics?since=15m&q=${encodeURIComponent('sum by (job, method) (rate(shop_orders_total[2m]))')}`,
     there: '.chart canvas',
+  },
+  {
+    name: 'builder',
+    path: () =>
+      `/ui/metrics?since=15m&q=${encodeURIComponent('sum by (method) (rate(shop_orders_total{job="payment"}[5m]))')}`,
+    there: '.builder select',
   },
   { name: 'no-alerts', path: () => '/ui/alerts', there: '.alerts pre' },
   { name: 'ingest', path: () => '/ui/ingest', there: '.ledger tbody tr' },
@@ -48,18 +56,22 @@ const PAGES = [
 ];
 const LOOKS: Look[] = [{}, { theme: 'dark', language: 'ko' }, { width: 400, language: 'ko' }];
 
-for (const { name, path, there } of PAGES) {
+for (const { name, path, there, opened } of PAGES) {
   test(`${name}: nobody stumbles, in both themes and languages and on a narrow screen`, async () => {
     for (const look of LOOKS) {
       const { page, context, troubles } = await open(browser, path(), look);
       await page.locator(there).first().waitFor();
+      if (opened) {
+        await page.locator(there).first().click();
+        await page.locator(opened).waitFor();
+      }
       await page.waitForLoadState('networkidle');
       const folder = process.env.SCREENSHOTS;
       if (folder)
         await page.screenshot({
           path: `${folder}/${name}-${look.theme ?? 'light'}-${look.language ?? 'en'}-${look.width ?? 1440}.png`,
         });
-      expect(await accessibility(page), JSON.stringify(look)).toEqual([]);
+      expect(await accessibility(page, name === 'services' ? TARGET_SIZE : {}), JSON.stringify(look)).toEqual([]);
       const sideways = await page.evaluate(
         () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
       );
@@ -80,6 +92,43 @@ test('a metric is found by a word, drawn as people mostly want it, and an exampl
   expect(await page.locator('.series tbody').innerText()).toContain('job="payment"');
   await page.locator('.chart .ring').first().click();
   await page.waitForURL(`**/ui/trace/${trace}`);
+  await context.close();
+});
+
+test('a metric is filtered and split without PromQL, and a query that the controls cannot express stays', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/metrics?since=15m');
+  const query = () => expect.poll(() => new URL(page.url()).searchParams.get('q'));
+  await page.locator('.metrics a', { hasText: 'shop_orders_total' }).click();
+  await page.getByLabel('Add label to split by').selectOption('method');
+  await page.getByLabel('Stop splitting by job').click();
+  await page.getByLabel('Add label to filter by').selectOption('job');
+  await page.getByLabel('Operator for job').selectOption('!=');
+  await page.getByLabel('Value of job').selectOption('payment');
+  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m]))');
+  await page.locator('.series tbody', { hasText: 'method=' }).waitFor();
+  await page.locator('.cm-content', { hasText: 'job!="payment"' }).click();
+  await page.keyboard.press('End');
+  await page.keyboard.type(' * 60 ');
+  await page.keyboard.press('Enter');
+  await page.locator('.builder').waitFor({ state: 'detached' });
+  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m])) * 60');
+
+  await page.getByRole('link', { name: 'All metrics' }).click();
+  await page.locator('.metrics a', { hasText: 'http_server_request_duration_seconds' }).click();
+  await page.getByLabel('Function').selectOption('p99');
+  await query().toMatch(/^histogram_quantile\(0.99, sum by \(job, le\)/);
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('the keyboard skips the rail, and j and k move through the traces', async () => {
+  const { page, context } = await open(browser, '/ui/traces?since=15m');
+  const second = await page.locator('.found li > a').nth(1).getAttribute('href');
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await page.locator('main:focus').waitFor();
+  for (const key of ['j', 'j', 'j', 'k', 'Enter']) await page.keyboard.press(key);
+  await page.waitForURL(WEB + second);
   await context.close();
 });
 

@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { accessibility, launch, open, OTLP, WEB } from './browser';
+import { freePort, PREFIX, startNginx } from './nginx';
 
 /** It may send and search for the tenants `shop` and `bank`. */
 const token = process.env.OUTRIGGER_TOKEN ?? '';
@@ -68,6 +69,49 @@ test('a token is typed once, for reloads, tabs, tenants and downloads, until sig
   expect(
     (await fetch(`${WEB}/api/v1/ingest`, { headers: { cookie: `${cookie?.name}=${cookie?.value}` } })).status,
   ).toBe(401);
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('below a path of nginx, links, reloads, the live tail, downloads and views work, and no request leaves the path', async () => {
+  const port = await freePort();
+  await startNginx(port, WEB);
+  const server = `http://127.0.0.1:${port}${PREFIX}`;
+  const { page, context, troubles } = await open(browser, '/ui/service/cart.shop', { server });
+  await type(page, token);
+  await page.getByRole('navigation').getByText('reader').waitFor();
+  expect(page.url()).toBe(`${server}/ui/service/cart.shop?tenant=shop`);
+
+  await page.getByRole('navigation').getByRole('link', { name: 'Metrics' }).click();
+  await page.locator('.cm-content').click();
+  await Promise.all([page.waitForRequest(/label\/__name__\/values/), page.keyboard.type('up')]);
+  await page.getByRole('navigation').getByRole('link', { name: 'Logs' }).click();
+  await page.reload();
+  await page.getByText('basket').first().waitFor();
+  await page.getByRole('button', { name: /export/i }).click();
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.locator('a[download="records.ndjson"]').click(),
+  ]);
+  expect(await readFile(await download.path(), 'utf8')).toContain('a basket was filled');
+  await Promise.all([page.waitForResponse(/logs\/tail/), page.getByRole('button', { name: 'Live tail' }).click()]);
+  await send('shop', 'a letter has left');
+  await page.getByText('letter').first().waitFor();
+
+  // The server stores a view without the path, so it also works for those who connect directly.
+  await page.keyboard.press('v');
+  await page.getByRole('dialog').getByRole('textbox').fill('mine');
+  const [saved] = await Promise.all([
+    page.waitForRequest((one) => one.method() === 'POST'),
+    page.keyboard.press('Enter'),
+  ]);
+  expect(saved.postDataJSON()).toMatchObject({ path: expect.stringMatching(/^\/ui\/logs/) });
+  await page.goto(`${server}/`);
+  await page.waitForURL(`${server}/ui/logs*`);
+  await page.keyboard.press('v');
+  expect(await page.getByRole('dialog').getByRole('link', { name: 'mine' }).getAttribute('href')).toContain(
+    `${PREFIX}/ui/logs`,
+  );
   expect(troubles).toEqual([]);
   await context.close();
 });

@@ -17,29 +17,24 @@ impl TrackedIncident {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = TableWriter::default();
         self.write(&mut out);
+        self.environment.iter().for_each(|environment| environment.0.write(&mut out));
         out.0
     }
 
     /// `None` for bytes that [`TrackedIncident::encode`] does not make.
     pub fn decode(bytes: &[u8]) -> Option<TrackedIncident> {
         let mut input = TableReader(bytes);
-        TrackedIncident::read(&mut input).filter(|incident| input.0.is_empty() && !incident.findings.is_empty())
+        let mut incident = TrackedIncident::read(&mut input)?;
+        if !input.0.is_empty() {
+            incident.environment = Some(Environment(Stored::read(&mut input)?));
+        }
+        Some(incident).filter(|incident| input.0.is_empty() && !incident.findings.is_empty())
     }
 }
 
 trait Stored: Sized {
     fn write(&self, out: &mut TableWriter);
     fn read(input: &mut TableReader<'_>) -> Option<Self>;
-}
-
-impl Stored for Environment {
-    fn write(&self, out: &mut TableWriter) {
-        self.0.write(out);
-    }
-
-    fn read(input: &mut TableReader<'_>) -> Option<Self> {
-        Stored::read(input).map(Environment)
-    }
 }
 
 /// Stores a type as one number.
@@ -98,7 +93,7 @@ as_number! {
 }
 
 as_fields! {
-    TrackedIncident { id, service, environment, severity, opened, closed, is_dismissed, recurrences, findings }
+    TrackedIncident { id, service, severity, opened, closed, is_dismissed, recurrences, findings; environment }
     Fault {
         id, incident, kind, service, called, caller, refusal, only, operations, since, until, episodes, during, counted, before,
         baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query

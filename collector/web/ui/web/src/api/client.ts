@@ -1,7 +1,8 @@
 // Talks only to the collector. The types are generated from the collector's own description of its API (`npm run api`), so removing a field
 // there breaks the build here.
 import { noteMissing } from './missing';
-import { signal } from '@preact/signals';
+import { withPrefix } from './prefix';
+import { computed, signal } from '@preact/signals';
 import type { components, paths } from './schema';
 
 export type Schemas = components['schemas'];
@@ -9,6 +10,14 @@ export type Record_ = OfLogs<Schemas['Record']>;
 
 /** The tenant that this tab shows, from the parameter `tenant` of its address. When it is empty the server chooses. */
 export const tenant = signal(new URLSearchParams(globalThis.location?.search).get('tenant') ?? '');
+/** The parameter `env` of the address, which the router keeps up to date. It is empty until an environment is chosen. */
+export const environmentParam = signal(new URLSearchParams(globalThis.location?.search).get('env') ?? '');
+export const ALL_ENVIRONMENTS = '*';
+/** The environment that requests are limited to; empty for all. */
+export const environment = computed(() => (environmentParam.value === ALL_ENVIRONMENTS ? '' : environmentParam.value));
+const ENVIRONMENT_HEADER = 'x-outrigger-environment';
+/** The headers of a request that is about all environments, whichever is selected. */
+export const UNLIMITED = { [ENVIRONMENT_HEADER]: '' };
 /** Set once the server refuses a request for want of a session; the frame then shows the sign-in. */
 export const wantsSignIn = signal(false);
 
@@ -51,8 +60,8 @@ export type Params = Record<string, string | number | boolean | null | undefined
 export type Found = Given<'/api/v1/logs/search'>;
 
 /** Sends a GET request to a route of the OpenAPI document. */
-export function get<P extends GetPath>(path: P, params: Params, signal?: AbortSignal): Promise<Given<P>> {
-  return getJson(path, params, signal) as Promise<Given<P>>;
+export function get<P extends GetPath>(path: P, params: Params, signal?: AbortSignal, headers = {}): Promise<Given<P>> {
+  return getJson(path, params, signal, headers) as Promise<Given<P>>;
 }
 
 export function address(path: string, params: Params = {}): string {
@@ -65,24 +74,38 @@ export function address(path: string, params: Params = {}): string {
 }
 
 /** Sends a request and reads JSON. Throws an {@link ApiError} for a refusal or when there is no response. */
-export async function getJson(path: string, params: Params = {}, signal?: AbortSignal): Promise<unknown> {
-  const response = await open(address(path, params), signal ? { signal } : {});
+export async function getJson(path: string, params: Params = {}, signal?: AbortSignal, headers = {}): Promise<unknown> {
+  const response = await open(address(path, params), { headers, signal: signal ?? null });
   const result: unknown = await response.json();
   noteMissing(result);
   return result;
 }
 
 /** Sends JSON. Throws like {@link getJson}. */
-export function post(path: string, body: object, signal?: AbortSignal): Promise<Response> {
-  const headers = { 'content-type': 'application/json' };
+export function post(path: string, body: object, signal?: AbortSignal, more = {}): Promise<Response> {
+  const headers = { 'content-type': 'application/json', ...more };
   return open(path, { method: 'POST', headers, body: JSON.stringify(body), signal: signal ?? null });
 }
 
-/** `fetch` with the session's cookie, for the tenant of this tab. */
-export function fetchForTenant(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
+let hold: Promise<void> | undefined;
+
+/** Delays requests until the default environment is known. Nothing waits once an environment is chosen. */
+export function holdRequests(until: Promise<void>): void {
+  const own = until.finally(() => {
+    if (hold === own) hold = undefined;
+  });
+  hold = own;
+}
+
+/** `fetch` with the session's cookie, for the tenant and the environment of this tab. */
+export async function fetchForTenant(path: string, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
+  if (!headers.has(ENVIRONMENT_HEADER)) {
+    while (hold && !environmentParam.peek()) await hold;
+    if (environment.peek()) headers.set(ENVIRONMENT_HEADER, encodeURIComponent(environment.peek()));
+  }
   if (tenant.value) headers.set('x-scope-orgid', encodeURIComponent(tenant.value));
-  return fetch(input, { ...init, headers, credentials: 'same-origin' });
+  return fetch(withPrefix(path), { ...init, headers, credentials: 'same-origin' });
 }
 
 /** Sends a request; gives the response when it is a good one. */

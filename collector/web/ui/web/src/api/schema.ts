@@ -293,6 +293,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/caches/{bridge}/databases": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The databases of a cache, with their numbers of keys
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: operations["list_cache_databases"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/caches/{bridge}/hot": {
         parameters: {
             query?: never;
@@ -327,6 +347,30 @@ export interface paths {
         get: operations["inspect_cache_key"];
         put?: never;
         post?: never;
+        /**
+         * Deletes a key of any type
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        delete: operations["delete_cache_key"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/caches/{bridge}/keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * One step of a scan of the keys with a prefix
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: operations["browse_cache_keys"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -345,6 +389,26 @@ export interface paths {
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
         get: operations["get_cache_overview"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/caches/{bridge}/slow-commands": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The latest slow commands of a cache
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: operations["list_slow_cache_commands"];
         put?: never;
         post?: never;
         delete?: never;
@@ -416,6 +480,46 @@ export interface paths {
         };
         /** Summarises a service over a time range, for a comparison */
         get: operations["summarize_service"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/environments": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The deployment environments of a time range
+         * @description To limit any query to one of them, send its name in the header `X-Outrigger-Environment`.
+         */
+        get: operations["list_environments"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/exceptions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Exceptions, grouped by type and by where they were thrown
+         * @description Reads `exception.type`, `exception.message` and `exception.stacktrace` of log records and span events. An equally long time before the range, and at least an hour, tells which groups are new.
+         */
+        get: operations["list_exceptions"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1074,6 +1178,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/queues/{bridge}/topics/{topic}/messages": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Publishes the body as one message
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        post: operations["publish_queue_message"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/consumers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Who has pulled from a subscription in the last hour
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: operations["list_queue_consumers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/dead-letters": {
         parameters: {
             query?: never;
@@ -1128,6 +1272,46 @@ export interface paths {
          * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
          */
         post: operations["redrive_dead_letters"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/messages": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The oldest unsettled messages of a subscription
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        get: operations["peek_queue_messages"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/queues/{bridge}/topics/{topic}/subscriptions/{subscription}/purge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Drops all unsettled messages of a subscription
+         * @description Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.
+         */
+        post: operations["purge_queue_subscription"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1662,6 +1846,26 @@ export interface paths {
          *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
          */
         get: operations["tail_spans"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/statements": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Database statements, by their total time
+         * @description Reads `db.query.text` or `db.statement` of spans. The commands of caches such as Redis are left out.
+         */
+        get: operations["list_statements"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3144,6 +3348,24 @@ export interface components {
             /** Format: date-time */
             start: string;
         };
+        EnvironmentInfo: {
+            /** @description `deployment.environment.name`, or `none` for the senders without one. */
+            name: string;
+            /** @description The condition for its records, in the search language. */
+            q: string;
+            /**
+             * Format: uint
+             * @description The number of its services.
+             */
+            services: number;
+        };
+        Environments: {
+            /** @description Some service runs in several environments, so its figures mix them unless one is selected. */
+            are_mixed: boolean;
+            environments: components["schemas"]["EnvironmentInfo"][];
+            /** @description The one to show first: production, else the senders without an environment, else the largest. Null without data. */
+            primary: string | null;
+        };
         /** @description The body of every response with a status of 400 or above. */
         Error: {
             /** @description What went wrong. */
@@ -3163,6 +3385,87 @@ export interface components {
             span?: components["schemas"]["QuerySpan"];
             /** @description A suggested correction. */
             suggestion?: string;
+        };
+        /** @description The newest occurrence that has a trace, or else the newest. */
+        ExceptionExample: {
+            message: string;
+            span_id: string | null;
+            /** @description Up to 64 KiB; empty without one. */
+            stack_trace: string;
+            /** Format: date-time */
+            time: string;
+            trace_id: string | null;
+        };
+        /** @description The exceptions of one service that have the same type and the same innermost application frame. */
+        ExceptionGroup: {
+            /**
+             * Format: uint
+             * @description Occurrences in the range. Reports in one trace that are at most a second apart count once.
+             */
+            count: number;
+            example: components["schemas"]["ExceptionExample"];
+            /**
+             * Format: date-time
+             * @description The first occurrence since `known_from`.
+             */
+            first_seen: string;
+            /** @description Null without a stack trace. Such exceptions are grouped by the fixed words of their messages. */
+            frame: components["schemas"]["StackFrame"] | null;
+            /** @description Equal in all responses of one version. */
+            id: string;
+            /** @description It began in the range, after a time without it that is too long to be chance. */
+            is_new: boolean;
+            /** Format: date-time */
+            last_seen: string;
+            /** @description Finds the log records of this type whose stack trace mentions the frame; null if it was not logged. */
+            q_logs: string | null;
+            /** @description The same for spans. */
+            q_spans: string | null;
+            service: string;
+            /** @description Such as `KeyError in price (views.py)`. */
+            title: string;
+            /** @description The occurrences in each bucket. */
+            trend: number[];
+            /** @description Empty if no sender names it. */
+            type: string;
+            /** @description The values of `service.version`, in the order in which they first threw it. */
+            versions: string[];
+        };
+        Exceptions: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** @description The most frequent first. New groups are listed even beyond `limit`, up to as many again. */
+            groups: components["schemas"]["ExceptionGroup"][];
+            /**
+             * Format: double
+             * @description The width of a bucket.
+             */
+            interval_ms: number;
+            /**
+             * Format: date-time
+             * @description The start of the time that was read, which is before the range if there is older data.
+             */
+            known_from: string;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** Format: double */
+            took_ms: number;
+            /**
+             * Format: uint
+             * @description The number of all groups.
+             */
+            total: number;
+            /**
+             * Format: date-time
+             * @description The start of the first bucket of each `trend`.
+             */
+            trend_start: string;
         };
         Exemplar: {
             /** @description Usually `trace_id` and `span_id`. */
@@ -3603,8 +3906,11 @@ export interface components {
             p99_nano: number | null;
             /** @description Present where a sidecar or a gateway reports spans. */
             proxy?: components["schemas"]["ProxyLayer"];
-            /** Format: double */
-            rate_per_s: number;
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
             /** Format: uint64 */
             requests: number;
             to: string;
@@ -3626,8 +3932,11 @@ export interface components {
             p99_nano: number | null;
             /** @description Present where a sidecar or a gateway reports spans. */
             proxy?: components["schemas"]["ProxyLayer"];
-            /** Format: double */
-            rate_per_s: number;
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
             /** Format: uint64 */
             requests: number;
         };
@@ -3677,6 +3986,8 @@ export interface components {
         Incident: {
             /** @description Other services that suffer from it. */
             affects: string[];
+            /** @description Present when some service runs in several environments, which are then examined apart. */
+            environment?: string;
             /** @description The `id` of that finding. */
             finding: string;
             /** @description The `incident` of its findings, and the label `incident` of its alert. */
@@ -4204,8 +4515,11 @@ export interface components {
             p99_nano: number | null;
             /** @description Present where a sidecar or a gateway reports spans. */
             proxy?: components["schemas"]["ProxyLayer"];
-            /** Format: double */
-            rate_per_s: number;
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
             /** Format: uint64 */
             requests: number;
             service: string;
@@ -4887,8 +5201,11 @@ export interface components {
             p99_nano: number | null;
             /** @description Present where a sidecar or a gateway reports spans. */
             proxy?: components["schemas"]["ProxyLayer"];
-            /** Format: double */
-            rate_per_s: number;
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
             /** Format: uint64 */
             requests: number;
             service: string;
@@ -5358,6 +5675,106 @@ export interface components {
             span_id?: string;
             trace_id?: string;
             trace_state?: string;
+        };
+        StackFrame: {
+            file: string;
+            /** @description Empty for an anonymous function. */
+            function: string;
+            /** @description False if the stack trace has only frames of libraries; this is then the innermost one. */
+            is_application: boolean;
+            /** Format: uint32 */
+            line: number | null;
+            /**
+             * Format: uint
+             * @description The index of its line in the example's stack trace, from 0.
+             */
+            stack_line: number;
+        };
+        Statement: {
+            /** @description Up to ten operations. Empty if the sample has none of its requests, or if it runs outside requests. */
+            callers: components["schemas"]["StatementCaller"][];
+            /** Format: uint64 */
+            calls: number;
+            /** @description Its node in the service graph, such as `postgresql/shop`; empty if the spans name none. */
+            database: string;
+            /** Format: uint64 */
+            errors: number;
+            /** @description Equal in all responses of one version. */
+            id: string;
+            /** @description Some caller runs it in a loop. */
+            is_n_plus_one: boolean;
+            /** Format: int64 */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** @description The query for its spans. */
+            q: string;
+            /** @description The busiest first. */
+            services: components["schemas"]["StatementService"][];
+            /** @description Without comments, with `?` for each value and `(?)` for each list of values. */
+            text: string;
+            /**
+             * Format: uint64
+             * @description The sum of the durations.
+             */
+            total_nano: number;
+            /** @description The trace and the start of one of its slowest calls. */
+            trace_id: string | null;
+            /** Format: date-time */
+            trace_time: string | null;
+        };
+        /** @description The requests of one operation that ran a statement. */
+        StatementCaller: {
+            /**
+             * Format: uint64
+             * @description Calls per request.
+             */
+            calls_p50: number;
+            /** Format: uint64 */
+            calls_p90: number;
+            /** @description At least 5 calls per request at the median, or 10 at the 90th percentile. */
+            is_n_plus_one: boolean;
+            /** @description Empty for rare names. */
+            operation: string;
+            /**
+             * Format: uint64
+             * @description How many requests were counted.
+             */
+            requests: number;
+            service: string;
+        };
+        StatementService: {
+            /** Format: uint64 */
+            calls: number;
+            service: string;
+        };
+        Statements: {
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** @description `callers` were counted in a sample of the requests. All other figures are always of all spans. */
+            is_sampled: boolean;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** @description By their total time, descending. */
+            statements: components["schemas"]["Statement"][];
+            /** Format: double */
+            took_ms: number;
+            /**
+             * Format: uint
+             * @description The number of all statements, with those beyond `limit`.
+             */
+            total: number;
+            /**
+             * Format: uint64
+             * @description The time of all statements.
+             */
+            total_nano: number;
         };
         StepComparison: {
             /** Format: uint32 */
@@ -6265,6 +6682,35 @@ export interface operations {
             403: components["responses"]["Error"];
         };
     };
+    list_cache_databases: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     list_hot_cache_keys: {
         parameters: {
             query?: {
@@ -6302,6 +6748,78 @@ export interface operations {
             query?: {
                 /** @description The whole key, such as `user:7`. */
                 key?: string;
+                /** @description The number of the database. */
+                database?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_cache_key: {
+        parameters: {
+            query?: {
+                /** @description The whole key, such as `user:7`. */
+                key?: string;
+                /** @description The number of the database. */
+                database?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    browse_cache_keys: {
+        parameters: {
+            query?: {
+                /** @description The beginning of the keys, such as `user:`. */
+                prefix?: string;
+                /** @description The number of the database. */
+                database?: string;
+                /** @description The `cursor` of the previous response. */
+                cursor?: string;
             };
             header?: never;
             path: {
@@ -6330,6 +6848,35 @@ export interface operations {
         };
     };
     get_cache_overview: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_slow_cache_commands: {
         parameters: {
             query?: never;
             header?: never;
@@ -6575,6 +7122,84 @@ export interface operations {
             503: components["responses"]["Error"];
         };
     };
+    list_environments: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The environments, by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Environments"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_exceptions: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of groups. */
+                limit?: number;
+                /** @description Only those of this service. */
+                service?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The groups. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Exceptions"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     list_findings: {
         parameters: {
             query?: {
@@ -6703,6 +7328,8 @@ export interface operations {
                 against?: string;
                 /** @description Evaluates the gate as of this time. */
                 at?: string;
+                /** @description The deployment environment. Required if the service runs in several, unless the header names one. */
+                environment?: string;
                 /** @description The attribute that holds the version, by default `service.version`. Any other needs `since`. */
                 field?: string;
                 /**
@@ -8553,6 +9180,67 @@ export interface operations {
             503: components["responses"]["Error"];
         };
     };
+    publish_queue_message: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_queue_consumers: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     list_dead_letters: {
         parameters: {
             query?: {
@@ -8644,6 +9332,71 @@ export interface operations {
                 };
             };
         };
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    peek_queue_messages: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of messages: up to 1,000, and 100 by default. */
+                limit?: string;
+            };
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bridge's response. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    purge_queue_subscription: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                bridge: string;
+                topic: string;
+                subscription: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
         responses: {
             /** @description The bridge's response. */
             200: {
@@ -10225,6 +10978,50 @@ export interface operations {
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
             413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_statements: {
+        parameters: {
+            query?: {
+                /** @description Only those at this database, by its name in the service graph, such as `postgresql/shop`. */
+                database?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of statements. */
+                limit?: number;
+                /** @description Only those that this service ran. */
+                service?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The statements. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Statements"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };

@@ -59,7 +59,7 @@ export function BridgeChoice({
       {all.value.map((name) => (
         <li key={name}>
           <a
-            href={hrefWith({ bridge: name, topic: null, of: null, key: null, namespace: null })}
+            href={hrefWith({ bridge: name, topic: null, of: null, db: null, prefix: null, key: null, namespace: null })}
             aria-current={name === chosen ? 'true' : undefined}
           >
             {name}

@@ -1,5 +1,5 @@
 // The cache-proxies and queue-bridges that the collector knows. It forwards requests to them; the page talks only to the collector.
-import { getJson, open, type Params } from '../api/client';
+import { getJson, open, post, type Params } from '../api/client';
 
 export type BridgeKind = 'caches' | 'queues';
 
@@ -20,10 +20,11 @@ export function getFromBridge<T>(
 }
 
 /** Has a bridge do something. */
+export function sendToBridge(kind: BridgeKind, bridge: string, route: string, init: RequestInit): Promise<Response> {
+  return open(`/api/v1/${kind}/${bridge}/${route}`, init);
+}
+
+/** Like {@link sendToBridge}, with a body in JSON. */
 export async function postToBridge(kind: BridgeKind, bridge: string, route: string, body: object): Promise<void> {
-  await open(`/api/v1/${kind}/${bridge}/${route}`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify(body),
-  });
+  await post(`/api/v1/${kind}/${bridge}/${route}`, body);
 }

@@ -10,6 +10,7 @@ import { theme } from '../frame/theme';
 import { clock, day, minute, zone } from '../frame/time';
 import { at, joined, type Mark } from './scale';
 import { distinct, type Example, type Line } from './lines';
+import { isNarrow } from './narrow';
 import './chart.css';
 
 const text = texts({
@@ -50,6 +51,8 @@ interface Charted {
   chosen: number | null;
   /** Writes a value. */
   figure?: (value: number) => string;
+  /** The distances that labels of the scale may have, where powers of ten are not round. */
+  steps?: number[] | undefined;
   /** For each line. */
   dashes?: number[][];
   /** For each line, the name of a colour of `tokens.css`. */
@@ -82,6 +85,7 @@ export function Chart({
   made,
   chosen,
   figure = short,
+  steps,
   dashes,
   colours,
   limit,
@@ -146,7 +150,7 @@ export function Chart({
             ...axis,
             values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)),
           },
-          { ...axis, ...scaleOf(figure) },
+          { ...axis, ...scaleOf(figure), ...(steps && { incrs: steps }) },
           ...(right
             ? [
                 {
@@ -218,7 +222,7 @@ export function Chart({
       )}
       {flags.map(({ time, text: label, left, isLate }) => (
         <small key={`${time} ${label}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}>
-          <span>{label}</span>
+          {label && <span>{label}</span>}
         </small>
       ))}
       {rings.map(({ time, value, trace, left, top }) => (
@@ -275,7 +279,7 @@ function flagsOf(plot: uPlot, made: Mark[]): Flag[] {
   const within = made.filter(({ time }) => time >= range.start && time <= range.end);
   return joined(within, range, (more) => `+${more}`).map((mark) => {
     const left = plot.valToPos(mark.time / 1000, 'x') + plot.bbox.left / devicePixelRatio;
-    return { ...mark, left, isLate: at(mark.time, range) > 0.8 };
+    return { ...mark, left, isLate: at(mark.time, range) > (isNarrow() ? 0.5 : 0.8) };
   });
 }
 

@@ -1,6 +1,7 @@
 // Turns a search into an alerting rule, which the collector saves and evaluates.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ApiError, get, open } from '../api/client';
+import { ApiError, environment, get, open } from '../api/client';
+import { inEnvironment } from '../frame/environment';
 import { isFile } from '../frame/file';
 import { useLoad } from '../frame/load';
 import { href } from '../frame/router';
@@ -95,8 +96,10 @@ function Form({
 }: CreateAlertProps & { close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
-  const search = pipes(q).query.trim();
-  const [name, setName] = useState([...given.replace(/\s+/g, ' ').trim()].slice(0, 100).join(''));
+  const search = inEnvironment(pipes(q).query.trim());
+  // The same search may get an alert in each environment, and names are unique.
+  const named = environment.value ? `[${environment.value}] ${given}` : given;
+  const [name, setName] = useState([...named.replace(/\s+/g, ' ').trim()].slice(0, 100).join(''));
   const [minutes, setMinutes] = useState(5);
   const [typed, setTyped] = useState<string | null>(null);
   const [state, setState] = useState<'new' | 'saving' | 'saved' | ApiError>('new');

@@ -1,5 +1,6 @@
 // A file from the server. The browser fetches it by itself with the session's cookie, however large it is.
 import { tenant } from '../api/client';
+import { withPrefix } from '../api/prefix';
 
 export function Download({
   address,
@@ -16,7 +17,7 @@ export function Download({
   const forTenant =
     tenant.value && `${address.includes('?') ? '&' : '?'}x-scope-orgid=${encodeURIComponent(tenant.value)}`;
   return (
-    <a class={look} href={address + forTenant} download={name}>
+    <a class={look} href={withPrefix(address) + forTenant} download={name}>
       {children}
     </a>
   );

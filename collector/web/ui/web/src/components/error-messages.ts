@@ -249,6 +249,23 @@ const KOREAN: [english: string, korean: string][] = [
     'cannot verify this session because the identity provider is unavailable; try again later',
     'ID 공급자가 오랫동안 응답하지 않아 세션을 확인할 수 없습니다. 공급자가 복구되면 다시 시도하세요',
   ],
+  [
+    'only those that the queue-bridge has fetched for consumers of the HTTP API',
+    'queue-bridge가 HTTP API 컨슈머용으로 가져온 메시지만 표시됩니다',
+  ],
+  [
+    'the cache backend is unavailable: {}; the command was not executed',
+    '캐시 백엔드를 사용할 수 없어 명령을 실행하지 않았습니다: {}',
+  ],
+  ['key not found', '키를 찾을 수 없습니다'],
+  [
+    'NOPERM this requires access to all keys, but service `{}` is restricted to some (cache.services)',
+    '모든 키에 대한 권한이 필요하지만 {} 서비스는 일부 키만 사용할 수 있습니다(cache.services)',
+  ],
+  [
+    'the keys of a backend belong to the tenant `default`, but this request is for `{}`; {}',
+    '백엔드의 키는 default 테넌트에 속하므로 {0} 테넌트에서는 볼 수 없습니다',
+  ],
   ['this credential lacks the scope `{}`, or may not use it for this tenant', '이 테넌트에 대한 {} 권한이 없습니다'],
   [
     'the {} `{}` requires a token, but the request has none; {}',

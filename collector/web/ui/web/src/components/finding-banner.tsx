@@ -1,6 +1,7 @@
 // The banner at the top of a page. It shows the most urgent finding, and lists the others on demand.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { environmentName } from '../frame/environment';
 import { language, plural, texts } from '../frame/texts';
 import { clock, day, dateTime } from '../frame/time';
 
@@ -31,6 +32,8 @@ export interface FindingSummary {
   /** Says in words where it leads. */
   onward?: string;
   service: string;
+  /** Shown beside the service. */
+  environment?: string | undefined;
   what: ComponentChildren;
   isWarning?: boolean;
   /** Its incident has the severity `info`. */
@@ -57,6 +60,16 @@ function Headline({ what, time }: { what: ComponentChildren; time: ComponentChil
   return (
     <>
       {first} {second}
+    </>
+  );
+}
+
+function Where({ of: { service, environment } }: { of: FindingSummary }) {
+  return (
+    <>
+      <b>{service}</b>
+      {environment && ` (${environmentName(environment)})`}
+      {(service || environment) && ': '}
     </>
   );
 }
@@ -106,8 +119,7 @@ export function FindingBanner({ all, none, isUnfolded = false }: Findings) {
   const more = others.length > 0 ? text().more(others.length, whoOf(first, others)) : text().related(related.length);
   const head = (
     <>
-      <b>{first.service}</b>
-      {first.service && ': '}
+      <Where of={first} />
       <Headline what={first.what} time={<b>{when(first)}</b>} />
     </>
   );
@@ -151,8 +163,7 @@ function List({ all, kind }: { all: FindingSummary[]; kind: 'others' | 'related'
       {all.map((one) => (
         <li key={one.id}>
           <a href={one.href} class={toneOf(one)}>
-            <b>{one.service}</b>
-            {one.service && ': '}
+            <Where of={one} />
             <Headline what={one.what} time={when(one)} />
           </a>
           {one.facts.length > 0 && <span> · {one.facts.join(', ')}</span>}

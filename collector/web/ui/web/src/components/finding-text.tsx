@@ -109,6 +109,9 @@ const GROWTH_MIN = 1.3;
 
 export const took = (nanoseconds: number | null | undefined) => (nanoseconds == null ? '–' : duration(nanoseconds));
 
+/** A rate, or a dash while it is not known. */
+export const rateText = (perSecond: number | null, unit = '') => (perSecond === null ? '–' : short(perSecond) + unit);
+
 /** The share of spans that a fault's query finds. */
 export const affectedShare = ({ affected, spans }: Fault['during']) => affected / Math.max(1, spans);
 
@@ -124,6 +127,9 @@ export const toSearch = (page: '/traces' | '/logs', q: string, { start, end }: R
 
 export const toService = (service: string) => hrefOf('/service', service, carried());
 
+export const toStatements = (filters: { database?: string; service?: string }) =>
+  href('/statements', { ...carried(), ...filters });
+
 /** The address of an incident. Its times are absolute, so it works tomorrow. They include the deployment before it. */
 export function toFault(fault: Fault, within: Range): string {
   const since = fault.release && fault.release.time < fault.since ? fault.release.time : fault.since;
@@ -134,7 +140,13 @@ export function toFault(fault: Fault, within: Range): string {
       ? new Date(Math.min(within.end, 3 * Date.parse(fault.until) - 2 * Date.parse(fault.since))).toISOString()
       : fault.until;
   const minutes = toIncident({ since, until: calm }, within);
-  return hrefOf('/incident', fault.service, { id: fault.id, at: fault.since, ...carried(), ...minutes });
+  return hrefOf('/incident', fault.service, {
+    id: fault.id,
+    at: fault.since,
+    ...carried(),
+    ...minutes,
+    env: fault.environment,
+  });
 }
 
 export function listed(names: string[], most = NAMES_MAX): string {
@@ -153,7 +165,12 @@ export function workOf({ calls, caller, detail, operations, only }: Fault, most 
   return only ? text().only(work, only.field, only.value) : work;
 }
 
-export const firstLine = (message: string) => plain(message).split('\n')[0]?.slice(0, 140) ?? '';
+/** Variables that belong together, such as the digit groups of an amount, are shown as one. */
+export const firstLine = (message: string) =>
+  plain(message)
+    .split('\n')[0]
+    ?.replace(/…(?:[.,:_/-]?…)+/g, '…')
+    .slice(0, 140) ?? '';
 
 export function whatOf(fault: Fault): string {
   const { during, before, detail, is_sampled_unevenly: isUneven } = fault;
@@ -236,6 +253,7 @@ export function summariseFault(fault: Fault, within: Range, affects = fault.pass
     href: toFault(fault, within),
     onward: text().open,
     service,
+    environment: fault.environment,
     what: whatOf(fault),
     isWarning: !isOutage(fault),
     since,
@@ -251,6 +269,7 @@ export function summarisePattern(pattern: NewPattern, within: Range, affects: st
     href: toSearch('/logs', pattern.q, countedOf(pattern, within)),
     onward: text().records,
     service: pattern.service,
+    environment: pattern.environment,
     what: text().logs(!isWarning, firstLine(pattern.message)),
     isWarning,
     since: pattern.since,

@@ -2,28 +2,38 @@
 // deployments. The server decides their order.
 import { isCut } from '../api/missing';
 import { signal as stated } from '@preact/signals';
-import { get, type Schemas } from '../api/client';
+import { environment, get, type Schemas } from '../api/client';
 import { present } from '../frame/file';
 import { rangeParams, type Range } from '../frame/range';
 import { nanoseconds, zone } from '../frame/time';
 import { pipes, servicesIn } from './query-syntax';
 import type { Mark } from './scale';
 
-export type Findings = Schemas['Findings'];
+/** The environment of a finding's incident. It is set only while all environments are shown, and are examined apart. */
+type Placed = { environment?: string | undefined };
+export type Findings = Omit<Schemas['Findings'], 'faults' | 'patterns'> & {
+  faults: (Schemas['Findings']['faults'][number] & Placed)[];
+  patterns: (Schemas['Findings']['patterns'][number] & Placed)[];
+};
 export type Incident = Findings['incidents'][number];
 export type Fault = Findings['faults'][number];
 export type NewPattern = Findings['patterns'][number];
 type Shared = NonNullable<NewPattern['shared']>[number];
 
-/** How many incidents above the severity `info` were going on, and when that was counted. The rail shows it. */
-export const goingOn = stated<{ incidents: number; time: number } | null>(null);
+/** How many incidents above the severity `info` were going on, and when and where they were counted. The rail shows it. */
+export const goingOn = stated<{ incidents: number; time: number; environment: string } | null>(null);
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...rangeParams(range), tz: zone() }, signal);
   const ongoing = found.incidents.filter(({ until, severity }) => until === null && severity !== 'info');
   if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short))
-    goingOn.value = { incidents: ongoing.length, time: present() };
-  return found;
+    goingOn.value = { incidents: ongoing.length, time: present(), environment: environment.peek() };
+  if (environment.peek()) return found;
+  const placed = <T extends { incident: string }>(finding: T) => ({
+    ...finding,
+    environment: found.incidents.find(({ id }) => id === finding.incident)?.environment ?? undefined,
+  });
+  return { ...found, faults: found.faults.map(placed), patterns: found.patterns.map(placed) };
 }
 
 export const isFault = (finding: Fault | NewPattern): finding is Fault => 'kind' in finding;

@@ -98,7 +98,8 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
   const all = listed.map((one) => ({
     ...one,
     since: absent?.has(one.pattern) ? one.since : null,
-    isUnknown: one.since !== null && !(absent && beginners.includes(one.pattern)),
+    // Where the records begin within the range, a pattern that is there from their start may have no past.
+    isUnknown: one.since === null ? one.count > 2 && begun > range.start : !(absent && beginners.includes(one.pattern)),
   }));
   const hasNews = all.some(
     ({ since, record }) => since !== null && ['warn', 'error', 'fatal'].includes(record?.level ?? ''),

@@ -23,8 +23,8 @@ const colours = HighlightStyle.define([
 
 export function promql(): Extension {
   // The server checks a query when it is run, and marks the place; a second opinion while typing would only disturb.
-  const language = new PromQLExtension()
-    .activateLinter(false)
-    .setComplete({ remote: { url: '', fetchFn: fetchForTenant, httpMethod: 'GET' } });
+  const language = new PromQLExtension().activateLinter(false).setComplete({
+    remote: { url: '', fetchFn: (path, init) => fetchForTenant(String(path), init), httpMethod: 'GET' },
+  });
   return [language.asExtension(), syntaxHighlighting(colours)];
 }

@@ -13,11 +13,6 @@ import {
 import { useLayoutEffect, useReducer, useRef } from 'preact/hooks';
 import type { RefObject } from 'preact';
 
-/** Below this width rows have more lines, as the style sheets say. */
-export function isNarrow(): boolean {
-  return matchMedia('(max-width: 720px)').matches;
-}
-
 /** Rows above and below the window that are ready before they scroll into it. */
 const OVERSCAN = 12;
 

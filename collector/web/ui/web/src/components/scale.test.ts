@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { at, joined, ticks, width } from './scale';
 
 const HOUR = 36e5;
@@ -36,5 +36,8 @@ test('marks too near to each other become one', () => {
     { time: 100, text: 'a 1' },
     { time: 500, text: 'b 2 and 1 more' },
   ]);
+  vi.stubGlobal('matchMedia', () => ({ matches: true }));
+  expect(joined(marks, range, (more) => `+${more}`).map(({ text }) => text)).toEqual(['a 1 +2', '', '']);
+  vi.unstubAllGlobals();
   expect(at(2000, range)).toBe(1);
 });

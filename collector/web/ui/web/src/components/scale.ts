@@ -1,6 +1,7 @@
 // The arithmetic of the volume chart: widths of buckets, where a moment stands, and the marks of the axis.
 import type { Range } from '../frame/range';
 import { day, minute, clock } from '../frame/time';
+import { isNarrow } from './narrow';
 
 export interface Bar {
   start: number;
@@ -86,8 +87,11 @@ export function ticks(range: Range, zone: string): Tick[] {
   return out;
 }
 
-/** Marks too near to each other to be read become one. */
+/** Marks too near to each other to be read become one. A narrow screen has room for one text, so the other marks are bare lines. */
 export function joined(marks: Mark[], range: Range, more: (count: number) => string): Mark[] {
+  const [first, ...later] = marks.toSorted((a, b) => a.time - b.time);
+  if (first && later.length > 0 && isNarrow())
+    return [{ ...first, text: `${first.text} ${more(later.length)}` }, ...later.map((mark) => ({ ...mark, text: '' }))];
   const out: (Mark & { count: number })[] = [];
   for (const mark of marks.toSorted((a, b) => a.time - b.time)) {
     const last = out.at(-1);

@@ -69,6 +69,8 @@ export interface Trace {
 export interface Figures {
   requests: number;
   errors: number;
+  /** Over the time that has data; null while that is too short. */
+  rate_per_s: number | null;
   /** Null without requests. */
   p50_nano: number | null;
   p95_nano: number | null;
@@ -92,7 +94,6 @@ export interface ProxyFigures {
 
 export interface ServiceFigures extends Figures {
   service: string;
-  rate_per_s: number;
   spans: number;
   last_time: string;
 }

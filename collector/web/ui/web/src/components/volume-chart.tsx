@@ -145,10 +145,10 @@ export function VolumeChart({
         {joined(marks, range, text().more).map((mark) => (
           <small
             key={mark.time}
-            class={`mark${at(mark.time, range) > 0.75 ? ' left' : at(mark.time, range) > 0.45 ? ' middle' : ''}${under ? ' pale' : ''}`}
-            style={{ left: `${at(mark.time, range) * 100}%` }}
+            class={`mark${at(mark.time, range) > 0.75 ? ' left' : ''}${under ? ' pale' : ''}`}
+            style={{ left: `${at(mark.time, range) * 100}%`, '--at': at(mark.time, range) }}
           >
-            {mark.text}
+            <span>{mark.text}</span>
           </small>
         ))}
       </div>

@@ -1,7 +1,8 @@
 // The frame around every page: the rail, the page itself, the finder, the list of keys and the sign-in.
 import type { ComponentType } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { wantsSignIn } from '../api/client';
+import { environment, wantsSignIn } from '../api/client';
+import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
 import { isFile } from './file';
 import { FileAlerts, FileLine } from './file-line';
@@ -22,12 +23,14 @@ import { showsViews } from './views';
 
 const text = texts({
   en: {
+    skip: 'Skip to content',
     absent: 'Page not found.',
     toLogs: 'Go to Logs',
     failed: 'This page could not be loaded; the server is unreachable or has been updated.',
     reload: 'Reload',
   },
   ko: {
+    skip: '본문으로 건너뛰기',
     absent: '페이지를 찾을 수 없습니다.',
     toLogs: '로그로 이동',
     failed: '페이지를 불러오지 못했습니다. 서버가 응답하지 않거나 업데이트되었습니다.',
@@ -48,8 +51,11 @@ export function App() {
   }, [language.value]);
   return (
     <>
+      <a class="skip" href="#content" onClick={skipToContent}>
+        {text().skip}
+      </a>
       <Rail current={page} />
-      <main>
+      <main id="content" tabIndex={-1}>
         {isFile && <FileLine />}
         {wantsSignIn.value ? (
           <SignIn />
@@ -60,7 +66,8 @@ export function App() {
         ) : isFile && page?.path === '/alerts' ? (
           <FileAlerts />
         ) : page ? (
-          <View key={page.path} page={page} />
+          // Nothing of one environment stays on the screen under the name of another.
+          <View key={`${page.path} ${environment.value}`} page={page} />
         ) : (
           <Absent />
         )}
@@ -70,6 +77,12 @@ export function App() {
       {showsFinder.value && !wantsSignIn.value && <Finder />}
     </>
   );
+}
+
+/** Moves the focus without a step in the history. */
+function skipToContent(event: Event): void {
+  event.preventDefault();
+  document.querySelector('main')?.focus();
 }
 
 function keysOfPages(): Keys {
@@ -127,7 +140,7 @@ function View({ page }: { page: Page }) {
 function reloadWhenBack(): () => void {
   let wasAway = false;
   const look = () =>
-    fetch('/healthz')
+    fetch(withPrefix('/healthz'))
       .then(
         (response) => response.ok,
         () => false,

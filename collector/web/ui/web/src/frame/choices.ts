@@ -1,4 +1,5 @@
 // What the finder offers for a text, and where each choice leads.
+import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
 import type { Name } from '../components/names';
 import { phrase } from '../components/query-syntax';
@@ -80,7 +81,7 @@ function ofPages(typed: string): Choice[] {
 
 function ofViews(typed: string, views: View[]): Choice[] {
   const meant = views.filter((view) => view.name.toLowerCase().includes(typed.toLowerCase())).slice(0, 5);
-  return meant.map((view) => ({ kind: 'view', name: view.name, about: '', page: '', address: view.path }));
+  return meant.map((view) => ({ kind: 'view', name: view.name, about: '', page: '', address: withPrefix(view.path) }));
 }
 
 function search(typed: string): Choice {

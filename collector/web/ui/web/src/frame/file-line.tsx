@@ -1,5 +1,6 @@
 // The line above every page of an incident file: what it is about, its time, what was masked and what it lacks.
 import { get } from '../api/client';
+import { withPrefix } from '../api/prefix';
 import { useLoad } from './load';
 import { href } from './router';
 import { texts } from './texts';
@@ -72,7 +73,7 @@ export function FileLine() {
         {text().lacks}: {lacks.map((lack) => text().phrases[lack] ?? lack).join('; ')}
       </p>
       <p>
-        <a href={view}>{text().view}</a>
+        <a href={withPrefix(view)}>{text().view}</a>
       </p>
     </details>
   );

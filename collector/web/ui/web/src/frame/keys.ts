@@ -93,3 +93,12 @@ export function followKeys(): void {
     }
   });
 }
+
+/** The keys `j` and `k` for a list of links: they move the focus, and Enter follows the link. */
+export function listKeys(selector: string): Keys {
+  const move = (by: number) => {
+    const links = [...document.querySelectorAll<HTMLElement>(selector)];
+    links[Math.max(0, links.indexOf(document.activeElement as HTMLElement) + by)]?.focus();
+  };
+  return { j: () => move(1), k: () => move(-1) };
+}

@@ -1,5 +1,6 @@
 // What the rail loads by itself: how many incidents go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
+import { environment } from '../api/client';
 import { present } from './file';
 import { useFiringCount } from '../components/alerts';
 import { findings, goingOn } from '../components/findings';
@@ -49,11 +50,12 @@ export function IncidentCount() {
     const timer = setInterval(() => document.hidden || setRound((before) => before + 1), FRESH_MS);
     return () => clearInterval(timer);
   }, []);
+  const counted = goingOn.value?.environment === environment.value ? goingOn.value : undefined;
   useLoad(`incidents ${round}`, async (signal) => {
     const end = present();
-    if (end - (goingOn.peek()?.time ?? 0) > FRESH_MS / 2) await findings({ start: end - HOUR_MS, end }, signal);
+    if (end - (counted?.time ?? 0) > FRESH_MS / 2) await findings({ start: end - HOUR_MS, end }, signal);
   });
-  return <Count of={goingOn.value?.incidents} label={text().incidents} />;
+  return <Count of={counted?.incidents} label={text().incidents} />;
 }
 
 export function FiringCount() {

@@ -1,7 +1,8 @@
 // The rail: all pages, who is signed in, what language and theme they are shown in, and the keys.
 import { useEffect, useRef } from 'preact/hooks';
-import { wantsSignIn } from '../api/client';
+import { environment, wantsSignIn } from '../api/client';
 import { pages } from '../pages';
+import { EnvironmentChoice } from './environment';
 import { showsFinder, showsKeys } from './keys';
 import type { Page } from './page';
 import { IncidentCount, FiringCount, SavedViews, useIsSettled } from './rail-counts';
@@ -50,6 +51,7 @@ export function Rail({ current }: { current: Page | undefined }) {
       >
         {text().find} <kbd>{FIND_KEY}</kbd>
       </button>
+      <EnvironmentChoice />
       <ul ref={list}>
         {pages.map(
           (page) =>
@@ -58,7 +60,12 @@ export function Rail({ current }: { current: Page | undefined }) {
                 <a href={href(page.path, carried())} aria-current={page.path === at ? 'page' : undefined}>
                   {page.name[language.value]}
                 </a>
-                {loads && (page.path === '/services' ? <IncidentCount /> : page.path === '/alerts' && <FiringCount />)}
+                {loads &&
+                  (page.path === '/services' ? (
+                    <IncidentCount key={environment.value} />
+                  ) : (
+                    page.path === '/alerts' && <FiringCount key={environment.value} />
+                  ))}
               </li>
             ),
         )}

@@ -1,10 +1,11 @@
 // The address is the state: path, query, range, zone, columns and the open record all stand in it, so that "back"
 // works and a link shows the other person the same.
-import { computed, signal } from '@preact/signals';
-import { tenant } from '../api/client';
+import { batch, computed, signal } from '@preact/signals';
+import { environmentParam, tenant } from '../api/client';
+import { withPrefix } from '../api/prefix';
 
-/** Where the page lives on the server. */
-export const BASE = '/ui';
+/** The path of the web UI in the address bar. */
+const BASE = withPrefix('/ui');
 
 /** Path below the base and parameters, as the address bar has them. */
 export const place = signal(read());
@@ -15,6 +16,13 @@ function read(): { path: string; params: URLSearchParams } {
   const { pathname, search } = location;
   const path = pathname.startsWith(BASE) ? pathname.slice(BASE.length) : pathname;
   return { path: path || '/', params: new URLSearchParams(search) };
+}
+
+function follow(): void {
+  batch(() => {
+    place.value = read();
+    environmentParam.value = param('env');
+  });
 }
 
 /** Values to put into the address; null or an empty text takes a parameter away. */
@@ -36,6 +44,7 @@ function tail(params: URLSearchParams, changes: Changes): string {
     else params.set(name, value);
   }
   if (tenant.value && !params.has('tenant')) params.set('tenant', tenant.value);
+  if (environmentParam.value && !params.has('env') && changes.env !== null) params.set('env', environmentParam.value);
   const text = params.toString();
   return text === '' ? '' : `?${text}`;
 }
@@ -47,10 +56,11 @@ export function go(address: string, how: 'push' | 'replace' = 'push'): void {
   // What the page has loaded belongs to one tenant.
   if (requested && requested !== tenant.value) return location.assign(url);
   if (!requested && tenant.value) url.searchParams.set('tenant', tenant.value);
+  if (environmentParam.value && !url.searchParams.has('env')) url.searchParams.set('env', environmentParam.value);
   if (how === 'replace') history.replaceState(null, '', url);
   else history.pushState(null, '', url);
   const before = place.value.path;
-  place.value = read();
+  follow();
   if (how === 'push' && before !== place.value.path) scrollTo(0, 0);
 }
 
@@ -84,9 +94,7 @@ export function named(): string {
 
 /** Makes links of ours change the page in place. Others, and clicks with a key held, are left to the browser. */
 export function followLinks(): void {
-  addEventListener('popstate', () => {
-    place.value = read();
-  });
+  addEventListener('popstate', follow);
   addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;

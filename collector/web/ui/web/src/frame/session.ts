@@ -1,7 +1,8 @@
 // Who is signed in, and for which tenant. The session is in a cookie that no script can read. Signing in, signing out and choosing another
 // tenant load the page anew, so nothing of the previous view stays in memory.
 import { computed, effect, signal } from '@preact/signals';
-import { get, open, post, tenant, wantsSignIn, type Schemas } from '../api/client';
+import { get, open, post, tenant, UNLIMITED, wantsSignIn, type Schemas } from '../api/client';
+import { withoutPrefix } from '../api/prefix';
 import { go, hrefWith } from './router';
 
 const PATH = '/api/v1/session';
@@ -30,7 +31,7 @@ export function followSession(): void {
 }
 
 export async function refresh(): Promise<void> {
-  const state = await get(PATH, {}).catch(() => undefined);
+  const state = await get(PATH, {}, undefined, UNLIMITED).catch(() => undefined);
   if (!state) return;
   const before = session.peek();
   // The server reports a failure only once.
@@ -55,7 +56,7 @@ export async function signInWithToken(token: string): Promise<void> {
 
 export async function signInWithProvider(account: 'usual' | 'other'): Promise<void> {
   const requested = {
-    return_to: location.pathname + location.search + location.hash,
+    return_to: withoutPrefix(location.pathname) + location.search + location.hash,
     other_account: account === 'other',
   };
   const { url } = (await (await post(`${PATH}/oidc`, requested)).json()) as Schemas['LoginPage'];
@@ -68,5 +69,5 @@ export async function signOut(): Promise<void> {
 }
 
 export function chooseTenant(name: string): void {
-  if (name && name !== tenant.value) location.assign(hrefWith({ tenant: name }));
+  if (name && name !== tenant.value) location.assign(hrefWith({ tenant: name, env: null }));
 }

@@ -1,6 +1,7 @@
 // The saved views of the tenant, from every page: choose one, save the present page under a name, rename and delete.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
+import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
 import { ErrorNotice } from '../components/error-notice';
 import { translated } from '../components/error-messages';
@@ -109,7 +110,7 @@ export function ViewList() {
             change={change}
             choose={() => {
               close();
-              go(view.path);
+              go(withPrefix(view.path));
             }}
           />
         ))}
@@ -190,7 +191,7 @@ function Row({ view, choose, change }: Listed) {
   return (
     <li>
       <a
-        href={view.path}
+        href={withPrefix(view.path)}
         onClick={(event) => {
           if (!event.ctrlKey && !event.metaKey && !event.shiftKey) {
             event.preventDefault();

@@ -1,7 +1,9 @@
 // Saved views: named addresses of the page, which the server stores for all users of a tenant.
 import { signal } from '@preact/signals';
 import { address, get, open, type Schemas } from '../api/client';
-import { BASE } from './router';
+
+/** The server stores views without the prefix of a proxy. */
+const BASE = '/ui';
 
 export type View = Schemas['Views']['views'][number];
 

@@ -1,5 +1,5 @@
-// The API calls of the Alerts page.
-import { getJson, get, post, type Schemas } from '../../api/client';
+// The API calls of the Alerts page. Rules are evaluated over all environments, so their charts are too.
+import { getJson, get, post, UNLIMITED, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
@@ -68,6 +68,7 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
         ...rangeParams(range),
       },
       signal,
+      UNLIMITED,
     );
   }
   const step = widthMs(width(range, POINTS)) / 1000;
@@ -78,6 +79,7 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
     rule.signal === 'logql' ? '/loki/api/v1/query_range' : '/api/v1/query_range',
     { query: narrowed(query, own), start: times[0], end, step, limit: DRAWN },
     signal,
+    UNLIMITED,
   )) as { data: { result: { metric: Labels; values?: [number, string][] }[] } };
   const lines = data.result
     .filter(({ metric }) => isOf(own, metric))
@@ -127,7 +129,7 @@ export async function past(
   const checked: Schemas['RulesCheck']['rules'] = [];
   let problems: string[] = [];
   for (let first: number | null | undefined = 0; typeof first === 'number';) {
-    const sent = await post('/api/v1/rules/check', { files, first, ...rangeParams(range) }, signal);
+    const sent = await post('/api/v1/rules/check', { files, first, ...rangeParams(range) }, signal, UNLIMITED);
     const response = (await sent.json()) as Schemas['RulesCheck'];
     checked.push(...response.rules);
     [first, problems] = [response.next, response.problems];

@@ -1,6 +1,7 @@
 // An open alert or rule: all that is needed to act on it.
 import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { withPrefix } from '../../api/prefix';
 import { duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad, type Loaded } from '../../frame/load';
@@ -45,8 +46,9 @@ export function Detail({
   const fault = lasting(found.value?.faults.filter((one) => one.service === service));
   const query = rule.signal === 'metrics' ? (limitOf(rule)?.measured ?? rule.query) : pipes(rule.query).query;
   // The Logs page does not take LogQL.
-  const evidence =
-    alert?.link ?? href(PAGES[rule.signal], { ...carried(), q: rule.signal === 'logql' ? '' : query.trim() });
+  const evidence = alert?.link
+    ? withPrefix(alert.link)
+    : href(PAGES[rule.signal], { ...carried(), q: rule.signal === 'logql' ? '' : query.trim() });
   const minutes = alert ? toIncident({ since: alert.since, until: null }, { start: 0, end: Date.now() }) : {};
   const head = alert ? `${rule.name}, ${text().since(`${written(Date.parse(alert.since))} (${zone()})`)}` : rule.name;
   const copied = [

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { get } from '../../api/client';
 import { count } from '../../frame/figures';
-import { useKeys } from '../../frame/keys';
+import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { carried, refresh, since } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
@@ -63,11 +63,7 @@ export default function Alerts() {
     refresh();
     change({ find: words, open: null, rule: null });
   };
-  const move = (by: number) => {
-    const links = [...document.querySelectorAll<HTMLElement>('.alert-row > a')];
-    links[Math.max(0, links.indexOf(document.activeElement as HTMLElement) + by)]?.focus();
-  };
-  useKeys({ j: () => move(1), k: () => move(-1) });
+  useKeys(listKeys('.alert-row > a'));
   return (
     <>
       <QueryBox query={find} label={text().label} hint={text().hint} run={run}>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { between, quantile, type Overview } from './calls';
+import { between, merged, NOTHING_LISTED, quantile, type Overview } from './calls';
 
 const at = (second: number, more: Partial<Overview> = {}): Overview => ({
   bytes: 0,
@@ -55,4 +55,20 @@ test('with a backend, its responses are counted, and near-cache reads are the hi
     near: { ...near, hits: 55, joined: 5, misses: 20 },
   });
   expect(between(before, after)).toMatchObject({ reads: 80, hits: 0.75 });
+});
+
+test('the steps of a scan add up, and a key that is found twice is listed once', () => {
+  const [a, b] = [
+    { key: 'a', type: 'string' },
+    { key: 'b', type: 'list' },
+  ];
+  const first = merged(NOTHING_LISTED, { prefixes: { 'user:': 2 }, keys: [a], cursor: '0-7' });
+  expect(merged(first, { prefixes: { 'cart:': 1, 'user:': 3 }, keys: [a, b] })).toEqual({
+    prefixes: [
+      ['user:', 5],
+      ['cart:', 1],
+    ],
+    keys: [a, b],
+    cursor: undefined,
+  });
 });

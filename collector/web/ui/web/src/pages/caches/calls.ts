@@ -1,5 +1,7 @@
 // A cache reports counters since startup. Rates and latencies are the difference between two responses.
-import { getFromBridge } from '../../components/bridges';
+import { address } from '../../api/client';
+import { distinct } from '../../components/lines';
+import { getFromBridge, sendToBridge } from '../../components/bridges';
 
 export interface Counted {
   bytes: number;
@@ -28,26 +30,87 @@ export interface Overview extends Counted {
 export interface HotKey {
   key: string;
   database: number;
-  type: string;
+  /** Null if the backend does not report it. */
+  type: string | null;
   frequency: number;
-  bytes: number;
+  bytes: number | null;
 }
 
-export interface Value {
+export interface KeySummary {
   key: string;
   type: string;
   ttl_ms?: number;
   elements?: number;
   bytes?: number;
+}
+
+interface Value extends KeySummary {
   value?: string;
+  entries?: string[][];
+}
+
+interface SlowCommand {
+  time: string;
+  took_us: number;
+  arguments: string[];
+  client: string;
+}
+
+export interface Database {
+  cache: string;
+  /** Empty for the default one. */
+  database: string;
+}
+
+/** One step of a scan. */
+interface KeyPage {
+  prefixes: Record<string, number>;
+  keys: KeySummary[];
+  /** Absent when the scan is complete. */
+  cursor?: string | undefined;
+}
+
+/** All steps so far, in the order in which they were found. */
+interface Listing extends Omit<KeyPage, 'prefixes'> {
+  prefixes: [prefix: string, keys: number][];
+}
+
+export const NOTHING_LISTED: Listing = { prefixes: [], keys: [] };
+
+export function merged(before: Listing, page: KeyPage): Listing {
+  const prefixes = new Map(before.prefixes);
+  for (const [prefix, keys] of Object.entries(page.prefixes)) prefixes.set(prefix, (prefixes.get(prefix) ?? 0) + keys);
+  return {
+    prefixes: [...prefixes],
+    keys: distinct([...before.keys, ...page.keys], ({ key }) => key),
+    cursor: page.cursor,
+  };
 }
 
 export const overview = (cache: string, signal: AbortSignal) =>
   getFromBridge<Overview>('caches', cache, 'overview', {}, signal);
 export const hotKeys = async (cache: string, signal: AbortSignal) =>
   (await getFromBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
-export const valueOf = (cache: string, key: string, signal: AbortSignal) =>
-  getFromBridge<Value>('caches', cache, 'key', { key }, signal);
+export const slowCommands = async (cache: string, signal: AbortSignal) =>
+  (await getFromBridge<{ commands: SlowCommand[] }>('caches', cache, 'slow-commands', {}, signal)).commands;
+export const databases = (cache: string, signal: AbortSignal) =>
+  getFromBridge<{ databases: { number: number; keys: number }[]; default: number }>(
+    'caches',
+    cache,
+    'databases',
+    {},
+    signal,
+  );
+export const keyPage = (
+  { cache, database }: Database,
+  prefix: string,
+  cursor: string | undefined,
+  signal: AbortSignal,
+) => getFromBridge<KeyPage>('caches', cache, 'keys', { database, prefix, cursor }, signal);
+export const valueOf = ({ cache, database }: Database, key: string, signal: AbortSignal) =>
+  getFromBridge<Value>('caches', cache, 'key', { database, key }, signal);
+export const deleteKey = ({ cache, database }: Database, key: string) =>
+  sendToBridge('caches', cache, address('key', { database, key }), { method: 'DELETE' });
 
 /** What happened between two responses. */
 export interface Stretch {

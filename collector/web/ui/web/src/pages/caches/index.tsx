@@ -1,14 +1,26 @@
-// The Caches page: problems, request rate, hit rate, latency and memory use.
+// The Caches page: problems, request rate, hit rate, latency and memory use, then keys and slow commands.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { bytes, count, duration, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { change, hrefWith, param } from '../../frame/router';
+import { hrefWith, param } from '../../frame/router';
+import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../components/bridge-choice';
 import { ErrorNotice } from '../../components/error-notice';
 import { sought } from '../../components/linked-row';
 import '../../components/bridges.css';
-import { between, hitsOf, hotKeys, missesOf, overview, readsOf, valueOf, type Overview, type Stretch } from './calls';
+import {
+  between,
+  hitsOf,
+  hotKeys,
+  missesOf,
+  overview,
+  readsOf,
+  slowCommands,
+  type Overview,
+  type Stretch,
+} from './calls';
+import { Keys } from './keys';
 import { text } from './texts';
 import './caches.css';
 
@@ -47,16 +59,19 @@ function Cache({ name }: { name: string }) {
   }, [value, error]);
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   const latest = stretches.at(-1);
-  const isUnused = readsOf(value) + value.commands.write + value.commands.other === 0 && value.keys === 0;
+  // A backend may have keys and clients of its own.
+  const isUnused =
+    !value.backend && readsOf(value) + value.commands.write + value.commands.other === 0 && value.keys === 0;
   return (
     <>
       <Finding cache={value} latest={latest} isUnused={isUnused} />
       {error && <ErrorNotice error={error} again={again} />}
       <Figures cache={value} latest={latest} />
       {stretches.length > 2 && <Chart stretches={stretches} />}
-      {!value.backend && <Look cache={name} />}
-      <Namespaces cache={value} />
-      {!value.backend && !isUnused && <Hot cache={name} />}
+      <Keys cache={name} />
+      {!value.backend && <Namespaces cache={value} />}
+      {!isUnused && <Hot cache={name} />}
+      <Slow cache={name} />
     </>
   );
 }
@@ -108,8 +123,15 @@ function Finding({ cache, latest, isUnused }: { cache: Overview; latest: Stretch
       </>
     );
   }
-  const rate = latest ? latest.reads + latest.writes : 0;
-  const hits = latest?.hits ?? null;
+  if (!latest) {
+    return (
+      <div class="finding">
+        <h1>{text().measuring}</h1>
+      </div>
+    );
+  }
+  const { hits } = latest;
+  const rate = latest.reads + latest.writes;
   return (
     <div class="finding">
       <h1>{rate > 0 ? text().calm(short(rate)) : text().quiet}</h1>
@@ -139,10 +161,15 @@ function Figures({ cache, latest }: { cache: Overview; latest: Stretch | undefin
       ever === null ? '' : text().sinceStart(share(ever)),
     ],
     [text().time, latest?.p50 ? duration(latest.p50) : '–', latest?.p95 ? text().p95(duration(latest.p95)) : ''],
-    [text().memory, bytes(cache.bytes), text().of(bytes(cache.limit_bytes))],
-    [text().keys, count(cache.keys), text().clients(count(cache.clients))],
-    [text().gone, text().expired(count(cache.expired)), text().evicted(count(cache.evicted))],
   ];
+  // The cache-proxy does not know these figures of a backend.
+  if (!cache.backend) {
+    figures.push(
+      [text().memory, bytes(cache.bytes), text().of(bytes(cache.limit_bytes))],
+      [text().keys, count(cache.keys), text().clients(count(cache.clients))],
+      [text().gone, text().expired(count(cache.expired)), text().evicted(count(cache.evicted))],
+    );
+  }
   if (cache.near) figures.push([text().near, bytes(cache.near.bytes), text().stale(count(cache.near.stale))]);
   return (
     <dl class="figures">
@@ -230,7 +257,7 @@ function Hot({ cache }: { cache: string }) {
         <table class="rows">
           <thead>
             <tr>
-              {[text().key, text().type, text().size, text().frequency].map((name) => (
+              {[text().key, text().database, text().type, text().size, text().frequency].map((name) => (
                 <th key={name} scope="col">
                   {name}
                 </th>
@@ -241,14 +268,20 @@ function Hot({ cache }: { cache: string }) {
             {value.map((hot) => (
               <tr key={`${hot.database} ${hot.key}`}>
                 <th scope="row">
-                  {hot.database === 0 ? (
-                    <a href={hrefWith({ key: hot.key })}>{hot.key}</a>
-                  ) : (
-                    `${hot.key} (${hot.database})`
-                  )}
+                  <a
+                    class="act"
+                    href={hrefWith({
+                      db: String(hot.database),
+                      key: hot.key,
+                      prefix: hot.key.slice(0, hot.key.lastIndexOf(':') + 1),
+                    })}
+                  >
+                    {hot.key || '""'}
+                  </a>
                 </th>
-                <td>{hot.type}</td>
-                <td>{bytes(hot.bytes)}</td>
+                <td>{hot.database}</td>
+                <td>{hot.type ?? '–'}</td>
+                <td>{hot.bytes === null ? '–' : bytes(hot.bytes)}</td>
                 <td>{count(hot.frequency)}</td>
               </tr>
             ))}
@@ -259,54 +292,42 @@ function Hot({ cache }: { cache: string }) {
   );
 }
 
-/** One key, by its whole name. */
-function Look({ cache }: { cache: string }) {
-  const wanted = param('key');
-  const [typed, setTyped] = useState(wanted);
-  useEffect(() => setTyped(wanted), [wanted]);
-  const { value, error, again } = useLoad(wanted && `key ${cache} ${wanted}`, (signal) =>
-    valueOf(cache, wanted, signal),
-  );
-  const show = (event: Event) => {
-    event.preventDefault();
-    if (typed === wanted) again();
-    else change({ key: typed });
-  };
-  const isShown = value?.key === wanted;
+function Slow({ cache }: { cache: string }) {
+  const { value, error, again } = useLoad(`slow ${cache}`, (signal) => slowCommands(cache, signal));
   return (
-    <section class="listed look">
-      <form class="query-bar" onSubmit={show}>
-        <input
-          class="q"
-          aria-label={text().look}
-          placeholder={text().lookHint}
-          value={typed}
-          onInput={(event) => setTyped(event.currentTarget.value)}
-        />
-        <button class="when act" type="submit">
-          {text().show}
+    <section class="listed slow-commands">
+      <div class="bar">
+        <h2>{text().slow}</h2>
+        <button type="button" class="act" onClick={again}>
+          {text().refresh}
         </button>
-      </form>
-      {wanted && error && <ErrorNotice error={error} again={again} />}
-      {wanted && value && isShown && !error && (
-        <>
-          <p class="bar">
-            <span>
-              <b>{value.key}</b> {value.type},{' '}
-              {value.elements === undefined ? bytes(value.bytes ?? 0) : text().elements(count(value.elements))},{' '}
-              {value.ttl_ms === undefined ? text().forever : text().left(duration(value.ttl_ms * 1e6))}
-            </span>
-            <button type="button" onClick={() => change({ key: null })}>
-              {text().close}
-            </button>
-          </p>
-          {value.value !== undefined && (
-            <pre class="settings" tabIndex={0}>
-              {value.value}
-            </pre>
-          )}
-          {(value.bytes ?? 0) > 65_536 && <p class="cut">{text().begins}</p>}
-        </>
+      </div>
+      {error && <ErrorNotice error={error} again={again} />}
+      {value?.length === 0 && <p class="remark">{text().noSlow}</p>}
+      {value && value.length > 0 && (
+        <table class="rows">
+          <thead>
+            <tr>
+              {[text().command, text().took, text().when, text().client].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {value.map((one, index) => (
+              <tr key={index}>
+                <th scope="row" title={one.arguments.join(' ')}>
+                  <code>{one.arguments.join(' ')}</code>
+                </th>
+                <td>{duration(one.took_us * 1e3)}</td>
+                <td>{dateTime(Date.parse(one.time))}</td>
+                <td title={one.client}>{one.client}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
       )}
     </section>
   );

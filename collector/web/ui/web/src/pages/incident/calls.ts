@@ -190,15 +190,19 @@ export async function tollOf(fault: Fault, range: Range, signal: AbortSignal): P
   };
 }
 
-/** The start of the last five minutes before the incident in which its query matched far more than usual; null for none, undefined if not all could be read. */
+/** The start of the last five minutes before the incident in which its query matched far more than usual; null for none, undefined if not all could be read or that time has no spans. */
 export async function lastTime(fault: Fault, signal: AbortSignal): Promise<number | null | undefined> {
   const rates = ratesOf(fault);
   const least = Math.ceil(Math.max(3, (rates.perMinute * 5) / 4, rates.beforePerMinute * 5 * 4));
   const end = Date.parse(fault.since) - 5 * MINUTE;
   const q = `${fault.q} | stats count() as n by 5m | where n>=${least} | sort by time desc | limit 1`;
-  const table = await tableOfSpans({ q, ...within({ start: end - BEFORE_DAYS * 1440 * MINUTE, end }) }, signal);
+  const earlier = within({ start: end - BEFORE_DAYS * 1440 * MINUTE, end });
+  const table = await tableOfSpans({ q, ...earlier }, signal);
   const [found] = rowsOf(table);
-  return found ? Date.parse(String(found.time)) : table.cut_short ? undefined : null;
+  if (found) return Date.parse(String(found.time));
+  if (table.cut_short) return undefined;
+  const { records } = await get('/api/v1/spans/search', { ...earlier, limit: 1 }, signal);
+  return records.length > 0 ? null : undefined;
 }
 
 /** Affected spans in a minute, during the fault and before it. */

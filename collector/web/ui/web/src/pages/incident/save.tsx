@@ -1,6 +1,7 @@
 // "Save as a file": downloads the range of the page as an incident file that opens at this page.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { address, ApiError, open } from '../../api/client';
+import { withoutPrefix } from '../../api/prefix';
 import { rangeParams, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
@@ -69,7 +70,7 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
       ...rangeParams(range),
       about: String(form.get('about')),
       mask: String(form.get('mask')),
-      view: view.pathname + view.search,
+      view: withoutPrefix(view.pathname) + view.search,
     };
     const file = URL.createObjectURL(await (await open(address('/api/v1/incident/file', params), {})).blob());
     Object.assign(document.createElement('a'), { href: file, download: name }).click();

@@ -1,5 +1,4 @@
 // What an open record holds: its attributes, each with what can be done with it, long texts below them, and the ways on.
-import { useState } from 'preact/hooks';
 import { getJson, type Record_ } from '../../api/client';
 import { duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
@@ -7,13 +6,13 @@ import { refresh } from '../../frame/range';
 import { change, href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
 import { JsonTree, structureOf } from '../../components/json-tree';
-import { plain, pieces } from '../../components/message';
+import { plain } from '../../components/message';
 import { and, bodyField, condition, fieldName } from '../../components/query-syntax';
+import { StackTrace } from '../../components/stack-trace';
 import { text } from './texts';
 
 /** What stands in a line of its own; longer texts get the whole width. */
 const SHORT = 72;
-const LINES = 6;
 /** Longer names of attributes are wrapped. */
 const NAME_MOST = 28;
 
@@ -70,7 +69,7 @@ export function Detail({
         <JsonTree value={structure} actions={actions} />
       ) : (
         (body.length > 160 || body.includes('\n') || (record.message !== undefined && Boolean(record.body))) && (
-          <Long value={body} />
+          <StackTrace value={body} />
         )
       )}
       <dl style={{ '--names': `${Math.min(NAME_MOST, Math.max(0, ...brief.map(({ field }) => field.length)))}ch` }}>
@@ -86,10 +85,10 @@ export function Detail({
       </dl>
       {long.map((entry) => (
         <section key={entry.field} class="long">
-          <h3>
+          <h2>
             {entry.field}
             <Do entry={entry} columns={columns} q={q} />
-          </h3>
+          </h2>
           <Whole value={entry.value} written={entry.text} />
         </section>
       ))}
@@ -130,27 +129,7 @@ function Do({ entry, columns, q }: { entry: Entry; columns: string[]; q: string 
 
 function Whole({ value, written }: { value: unknown; written: string }) {
   const structure = structureOf(value);
-  return structure ? <JsonTree value={structure} /> : <Long value={written} />;
-}
-
-function Long({ value }: { value: string }) {
-  const [isWhole, setWhole] = useState(false);
-  const lines = value.split('\n');
-  const rest = lines.length - LINES;
-  const seen = isWhole || rest <= 2 ? value : lines.slice(0, LINES).join('\n');
-  return (
-    <pre>
-      {pieces(seen).map((piece, index) => (piece.varies ? <var key={index}>{piece.text}</var> : piece.text))}
-      {rest > 2 && (
-        <>
-          {'\n'}
-          <button class="act" type="button" onClick={() => setWhole(!isWhole)}>
-            {isWhole ? text().fewer : text().moreLines(rest)}
-          </button>
-        </>
-      )}
-    </pre>
-  );
+  return structure ? <JsonTree value={structure} /> : <StackTrace value={written} />;
 }
 
 /** The trace of a record, with its figures as soon as they are there. */

@@ -1,6 +1,7 @@
 // Everything that matches, as a file. The server writes it as it reads, so its size does not matter.
 import { useState } from 'preact/hooks';
 import { address } from '../../api/client';
+import { inEnvironment } from '../../frame/environment';
 import { rangeParams, range } from '../../frame/range';
 import { zone } from '../../frame/time';
 import { Download } from '../../components/download';
@@ -9,7 +10,13 @@ import { text } from './texts';
 function addressOf(q: string, columns: string[], format: 'ndjson' | 'csv'): string {
   const listed =
     format === 'csv' && columns.length ? ['time', 'level', 'service', 'body', ...columns].join(',') : undefined;
-  return address('/api/v1/logs/export', { q, ...rangeParams(range()), tz: zone(), format, columns: listed });
+  return address('/api/v1/logs/export', {
+    q: inEnvironment(q),
+    ...rangeParams(range()),
+    tz: zone(),
+    format,
+    columns: listed,
+  });
 }
 
 export function Exports({ q, columns }: { q: string; columns: string[] }) {

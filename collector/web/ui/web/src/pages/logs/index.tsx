@@ -171,6 +171,7 @@ function summaryOf(pattern: NewPattern, { compared_with }: Findings, within: Ran
     id: pattern.id,
     href: hrefWith({ ...toMoments(start, end), q: pattern.q, open: null, follow: null }),
     service: pattern.service,
+    environment: pattern.environment,
     what: firstLine(pattern.message),
     isWarning: pattern.record?.level === 'warn',
     since: pattern.since,

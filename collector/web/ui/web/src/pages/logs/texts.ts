@@ -27,8 +27,6 @@ export const text = texts({
     asJson: 'Copy as JSON',
     trace: 'Trace',
     find: 'Find',
-    moreLines: (lines: number) => plural(lines, 'more line'),
-    fewer: 'Show less',
     traceOf: (took: string, spans: number, failed: number) =>
       `Trace: ${took}, ${plural(spans, 'span')}${failed ? `, ${failed} failed` : ''}`,
     fewerPatterns: 'Show less',
@@ -80,8 +78,6 @@ export const text = texts({
     asJson: 'JSON으로 복사',
     trace: '트레이스',
     find: '찾기:',
-    moreLines: (lines: number) => `${lines}줄 더 보기`,
-    fewer: '접기',
     traceOf: (took: string, spans: number, failed: number) =>
       `트레이스: ${took}, 스팬 ${spans}개${failed ? `, 실패 ${failed}개` : ''}`,
     fewerPatterns: '접기',

@@ -4,9 +4,10 @@ import type { Range } from '../../frame/range';
 import { distinct, type Example, type Labels, type Line } from '../../components/lines';
 import { width, widthMs } from '../../components/scale';
 import { ofClassic, ofNative, type Distribution, type Native } from './buckets';
+import { defaultFunction, written, type Metric } from './built';
 import { heatQuery, isPerStep } from './histogram-queries';
 
-export { distinct, type Example, type Labels, type Line };
+export { distinct, type Example, type Labels, type Line, type Metric };
 
 /** Points across a chart: one for every three pixels or so. */
 const POINTS = 360;
@@ -14,14 +15,6 @@ const POINTS = 360;
 const COLUMNS = { wide: 120, narrow: 40 };
 /** More curves are no picture. */
 export const DRAWN = 60;
-
-export interface Metric {
-  name: string;
-  type: string;
-  help: string;
-  /** A histogram that is one series under this name. */
-  isNative: boolean;
-}
 
 export interface Histograms {
   /** Where each column ends, in seconds since 1970. */
@@ -81,20 +74,37 @@ export function group(names: string[], metadata: Record<string, { type: string; 
   return [...found.values()];
 }
 
-/** What the collector counts itself has no `job`. */
-const COUNTED_BY = [
-  ['traces_spanmetrics_', 'service'],
-  ['traces_service_graph_', 'client, server'],
-  ['log_records_total', 'service, level'],
-] as const;
+/** Counters that are not split by `job`: the collector's own have none, and the modes of a CPU add up to the number of cores. */
+const COUNTED_BY: [name: RegExp, labels: string[]][] = [
+  [/^traces_spanmetrics_/, ['service']],
+  [/^traces_service_graph_/, ['client', 'server']],
+  [/^log_records_total/, ['service', 'level']],
+  [/^(node_cpu_(guest_)?seconds|windows_cpu_time)_total$/, ['mode']],
+  // OpenTelemetry has renamed the label.
+  [/^system_cpu_time_/, ['state', 'cpu_mode']],
+];
 
 /** The default query for a metric of this type. */
-export function usualQuery({ name, type, isNative }: Metric): string {
-  if (type === 'counter')
-    return `sum by (${COUNTED_BY.find(([prefix]) => name.startsWith(prefix))?.[1] ?? 'job'}) (rate(${name}[5m]))`;
+export function usualQuery(metric: Metric): string {
+  const { name, type, isNative } = metric;
   if (type === 'histogram') return heatQuery(isNative ? name : `${name}_bucket`);
-  return type === 'gaugehistogram' && !isNative ? `${name}_bucket` : name;
+  if (type === 'gaugehistogram' && !isNative) return `${name}_bucket`;
+  const by = COUNTED_BY.find(([pattern]) => pattern.test(name))?.[1] ?? ['job'];
+  return written({ metric, filters: [], by, fn: defaultFunction(metric, []) });
 }
+
+/** The most values that are offered for a label. */
+export const VALUES_MAX = 1000;
+
+async function listOf(route: string, selector: string, { start, end }: Range, signal: AbortSignal): Promise<string[]> {
+  const params = { 'match[]': selector, start: start / 1000, end: end / 1000, limit: VALUES_MAX };
+  return ((await getJson(`/api/v1/${route}`, params, signal)) as Frame<string[]>).data;
+}
+
+export const labelNames = (selector: string, range: Range, signal: AbortSignal) =>
+  listOf('labels', selector, range, signal);
+export const labelValues = (selector: string, label: string, range: Range, signal: AbortSignal) =>
+  listOf(`label/${label}/values`, selector, range, signal);
 
 /** With `asCurves`, classic buckets stay the series that they are. */
 export async function chart(query: string, range: Range, asCurves: boolean, signal: AbortSignal): Promise<Shown> {

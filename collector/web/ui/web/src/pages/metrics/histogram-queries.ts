@@ -110,6 +110,7 @@ const AGGREGATED = new RegExp(String.raw`^\s*(?:sum|avg|min|max)${GROUPING}\s*\(
 const QUANTILE = new RegExp(
   String.raw`^\s*histogram_quantile\([\d.\s]+,\s*(?:sum${GROUPING}\s*\(\s*)?(?:rate|increase)\((${SELECTOR})\s*\[[^\]]*\][\s)]*${GROUPING}[\s)]*$`,
 );
+const MEAN = /^sum[^{]*\(rate\(([\w:]+)_sum(\{.*\})?\[5m\]\)\) \/ sum[^{]*\(rate\(\1_count\2\[5m\]\)\)$/;
 
 /** Writes the values of curves: in the unit of their metric if the query certainly keeps it. */
 export function curveFigureOf(query: string): (value: number) => string {
@@ -124,7 +125,9 @@ export const unitOf = (query: string) => measuredBy(query).split('_').at(-1) ?? 
 function measuredBy(query: string): string {
   // The expressions above take quadratic time, and a link may bring any query.
   if (query.length > 1000) return '';
-  const selector = WHOLE.test(query) ? query : (AGGREGATED.exec(query)?.[1] ?? QUANTILE.exec(query)?.[1]);
+  const selector = WHOLE.test(query)
+    ? query
+    : (AGGREGATED.exec(query)?.[1] ?? QUANTILE.exec(query)?.[1] ?? MEAN.exec(query)?.[1]);
   const name = selectorOf(selector ?? '')?.name ?? '';
   const meant = QUANTILE.test(query) ? name.replace(/_bucket$/, '') : name;
   // A timestamp is in seconds too, and no duration.

@@ -14,6 +14,7 @@ import { ErrorNotice } from '../../components/error-notice';
 import type { Mark } from '../../components/scale';
 import { TimePicker } from '../../components/time-picker';
 import '../../components/bridges.css';
+import { Builder } from './builder';
 import { DRAWN, examples, metrics, split, withPast, type Example, type Shown } from './calls';
 import { Curves } from './curves';
 import { Heat } from './heat';
@@ -84,6 +85,7 @@ export default function Metrics() {
           }}
         />
       )}
+      {query && <Builder query={query} run={(built) => change({ ...UNCHOSEN, q: built })} />}
       {other && second.error && second.error.details.parameter !== 'q' && (
         <ErrorNotice error={second.error} again={second.again} />
       )}

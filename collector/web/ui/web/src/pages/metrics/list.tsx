@@ -16,7 +16,7 @@ const FOUND = 500;
 /** Puts a selector such as `{job="cart"}` behind the metric in a query. */
 const narrowed = (query: string, metric: string, selector: string) =>
   query.replace(
-    new RegExp(`(?<![\\w:])${metric.replace(/\W/g, '\\$&')}(?:_bucket)?(?![\\w:])`),
+    new RegExp(`(?<![\\w:])${metric.replace(/\W/g, '\\$&')}(?:_bucket|_sum|_count)?(?![\\w:])`, 'g'),
     (found) => found + selector,
   );
 

@@ -1,5 +1,5 @@
-// Topics, subscriptions and dead letters, as a queue-bridge tells them.
-import { getFromBridge, postToBridge } from '../../components/bridges';
+// Topics, subscriptions, consumers and messages, as a queue-bridge tells them.
+import { getFromBridge, postToBridge, sendToBridge } from '../../components/bridges';
 
 export interface Subscription {
   name: string;
@@ -17,18 +17,33 @@ export interface Topic {
   subscriptions: Subscription[];
 }
 
-export interface Letter {
+interface Message {
   id: string;
   sequence: number;
   published_at: string;
-  dead_since: string;
-  reason: string;
-  error: string;
   attempts: number;
   content_type: string;
   headers?: Record<string, unknown>;
   data?: unknown;
   data_base64?: string;
+}
+
+export interface Letter extends Message {
+  dead_since: string;
+  reason: string;
+  error: string;
+}
+
+export interface Unsettled extends Message {
+  is_in_flight: boolean;
+}
+
+interface Consumer {
+  name: string;
+  address: string;
+  user_agent: string;
+  idle_ms: number;
+  delivered: number;
 }
 
 export interface Letters {
@@ -45,11 +60,37 @@ export interface Place {
 
 /** Dead letters that are read at a time. */
 const PAGE = 500;
+/** Waiting messages that are shown. */
+const PEEKED = 20;
 
 export const topics = async (queue: string, signal: AbortSignal) =>
   (await getFromBridge<{ topics: Topic[] }>('queues', queue, 'topics', {}, signal)).topics;
 
-const lettersOf = ({ topic, subscription }: Place) => `topics/${topic}/subscriptions/${subscription}/dead-letters`;
+const routeOf = ({ topic, subscription }: Place) => `topics/${topic}/subscriptions/${subscription}`;
+const lettersOf = (place: Place) => `${routeOf(place)}/dead-letters`;
+
+export const consumers = async (place: Place, signal: AbortSignal) =>
+  (await getFromBridge<{ consumers: Consumer[] }>('queues', place.queue, `${routeOf(place)}/consumers`, {}, signal))
+    .consumers;
+
+/** The oldest unsettled messages. `limitation` says which ones the backend can show. */
+export function peek(place: Place, signal: AbortSignal): Promise<{ messages: Unsettled[]; limitation?: string }> {
+  return getFromBridge('queues', place.queue, `${routeOf(place)}/messages`, { limit: PEEKED }, signal);
+}
+
+export async function publish({ queue, topic }: Place, body: string, contentType: string): Promise<void> {
+  await sendToBridge('queues', queue, `topics/${topic}/messages`, {
+    method: 'POST',
+    headers: { 'content-type': contentType },
+    body,
+  });
+}
+
+/** Returns the number of dropped messages. */
+export async function purge(place: Place): Promise<number> {
+  const response = await sendToBridge('queues', place.queue, `${routeOf(place)}/purge`, { method: 'POST' });
+  return ((await response.json()) as { count: number }).count;
+}
 
 export function deadLetters(place: Place, signal: AbortSignal): Promise<Letters> {
   return getFromBridge('queues', place.queue, lettersOf(place), { limit: PAGE }, signal);
@@ -91,13 +132,12 @@ function fixed(error: string): string {
 }
 
 /** The trace that a message was published in. */
-export function traceOf(letter: Letter): string | null {
-  const parent = letter.headers?.traceparent;
+export function traceOf(message: Message): string | null {
+  const parent = message.headers?.traceparent;
   return typeof parent === 'string' ? (/^[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-/.exec(parent)?.[1] ?? null) : null;
 }
 
 /** What is in a message, as people read it. */
-export function payloadOf(letter: Letter): string {
-  if (letter.data_base64 !== undefined) return letter.data_base64;
-  return typeof letter.data === 'string' ? letter.data : JSON.stringify(letter.data, null, 2);
+export function payloadOf({ data, data_base64 }: Message): string {
+  return data_base64 ?? (typeof data === 'string' ? data : JSON.stringify(data ?? null, null, 2));
 }

@@ -1,11 +1,12 @@
 // The dead letters of a subscription: grouped by reason and error, each with its trace, sent back or deleted.
 import { useState } from 'preact/hooks';
-import { ApiError } from '../../api/client';
+import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
-import { change, href } from '../../frame/router';
+import { href } from '../../frame/router';
 import { dateTime } from '../../frame/time';
+import { Confirm } from '../../components/confirm';
 import { ErrorNotice } from '../../components/error-notice';
 import {
   deadLetters,
@@ -42,19 +43,15 @@ export function Dead({ place, number, changed }: Wanted) {
   const [notice, setNotice] = useState('');
   const [problem, setProblem] = useState<ApiError>();
   const letters = value?.dead_letters ?? [];
-  const act = async (what: 'back' | 'delete', meant: Meant, size: number) => {
-    setConfirming(null);
+  const done = (what: string) => {
+    setNotice(what);
     setProblem(undefined);
-    try {
-      await (what === 'back' ? sendBack : remove)(place, meant);
-      setNotice((what === 'back' ? text().done : text().gone)(count(size)));
-      setChosen(new Set());
-      again();
-      changed();
-    } catch (thrown) {
-      setProblem(thrown instanceof ApiError ? thrown : new ApiError(0, String(thrown)));
-    }
+    setChosen(new Set());
+    again();
+    changed();
   };
+  const redrive = (meant: Meant, size: number) =>
+    sendBack(place, meant).then(() => done(text().done(count(size))), setProblem);
   const choose = (sequences: number[], isOn: boolean) => {
     const next = new Set(chosen);
     for (const sequence of sequences)
@@ -65,18 +62,14 @@ export function Dead({ place, number, changed }: Wanted) {
   const [meant, size]: [Meant, number] = chosen.size
     ? [{ sequences: [...chosen] }, chosen.size]
     : [{ all: true }, number];
+  if (number === 0 && !notice) return null;
   return (
     <section class="listed dead">
       <div class="bar">
-        <span role="status">
-          <b>
-            {place.topic}, {place.subscription}
-          </b>{' '}
-          {notice || text().dead(count(number))}
-        </span>
+        <h2>{text().dead(count(number))}</h2>
         {letters.length > 0 && (
           <>
-            <button type="button" class="act" onClick={() => void act('back', meant, size)}>
+            <button type="button" class="act" onClick={() => void redrive(meant, size)}>
               {chosen.size ? text().backChosen(count(size)) : text().backAll}
             </button>
             <button type="button" class="act" onClick={() => setConfirming({ meant, number: size })}>
@@ -84,30 +77,24 @@ export function Dead({ place, number, changed }: Wanted) {
             </button>
           </>
         )}
-        <button type="button" onClick={() => change({ topic: null, of: null })}>
-          {text().close}
-        </button>
       </div>
+      <p role="status">{notice}</p>
       {confirming && (
-        <p class="error-text sure" role="alertdialog" aria-label={text().sure(count(confirming.number))}>
-          <b>{text().sure(count(confirming.number))}</b>
-          <button type="button" class="act" onClick={() => void act('delete', confirming.meant, confirming.number)}>
-            {text().sureYes}
-          </button>
-          <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setConfirming(null)}>
-            {text().keep}
-          </button>
-        </p>
+        <Confirm
+          question={text().sure(count(confirming.number))}
+          yes={text().sureYes}
+          run={() => remove(place, confirming.meant).then(() => done(text().gone(count(confirming.number))))}
+          close={() => setConfirming(null)}
+        />
       )}
       {(problem ?? error) && <ErrorNotice error={(problem ?? error) as ApiError} again={again} />}
-      {value && letters.length === 0 && !notice && <p class="remark">{text().none}</p>}
       {grouped(letters).map((group) => (
         <OfGroup
           key={group.reason + group.error}
           group={group}
           chosen={chosen}
           choose={choose}
-          back={(sequences) => void act('back', { sequences }, sequences.length)}
+          back={(sequences) => void redrive({ sequences }, sequences.length)}
         />
       ))}
       {value?.next !== undefined && <p class="cut">{text().first(count(letters.length), count(number))}</p>}
@@ -129,7 +116,7 @@ function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
   const shown = showsAll ? letters : letters.slice(0, SHOWN);
   return (
     <section class="group">
-      <h2>
+      <h3>
         <input
           type="checkbox"
           aria-label={text().chooseAll}
@@ -143,7 +130,7 @@ function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
         <button type="button" class="act" onClick={() => back(sequences)}>
           {text().back}
         </button>
-      </h2>
+      </h3>
       <ul>
         {shown.map((letter) => (
           <Row

@@ -1,7 +1,8 @@
-// The queues: what waits, for how long, and who gave up on what. Dead letters open below the subscription they belong to.
+// The queues: which subscriptions are stuck, what waits and for how long. An open subscription takes the place of the table.
 import { useEffect } from 'preact/hooks';
+import { withPrefix } from '../../api/prefix';
 import { count, duration } from '../../frame/figures';
-import { useLoad } from '../../frame/load';
+import { useLoad, type Loaded } from '../../frame/load';
 import { hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../components/bridge-choice';
@@ -9,13 +10,15 @@ import { ErrorNotice } from '../../components/error-notice';
 import { sought } from '../../components/linked-row';
 import '../../components/bridges.css';
 import { topics, type Subscription, type Topic } from './calls';
-import { Dead } from './dead';
+import { currentRates, verdictOf, type Rates, type Verdict } from './flow';
+import { Opened } from './subscription';
 import { text } from './texts';
 import './queues.css';
 
 const LOOK_MS = 3000;
-/** Messages that have not been pulled for this long count as abandoned. */
-const LEFT_MS = 60_000;
+/** The metrics are sampled every 15 seconds. */
+const RATES_LOOK_MS = 10_000;
+const UNKNOWN: Rates = { published: undefined, acknowledged: undefined };
 
 export default function Queues() {
   useTitle(text().title);
@@ -30,147 +33,181 @@ export default function Queues() {
 
 interface Row {
   topic: Topic;
-  subscription?: Subscription;
+  subscription: Subscription;
+  rates: Rates;
+  verdict: Verdict | undefined;
 }
 
-function Queue({ name }: { name: string }) {
-  const { value, error, again } = useLoad(`queue ${name}`, (signal) => topics(name, signal));
+function usePolling({ value, error, again }: Loaded<unknown>, intervalMs: number): void {
   useEffect(() => {
-    const next = setTimeout(again, LOOK_MS);
+    const next = setTimeout(again, intervalMs);
     return () => clearTimeout(next);
   }, [value, error]);
+}
+
+const rankOf = ({ verdict }: Row) => (verdict === 'stuck' ? 0 : verdict === 'behind' ? 1 : 2);
+
+function Queue({ name }: { name: string }) {
+  const loaded = useLoad(`queue ${name}`, (signal) => topics(name, signal));
+  const measured = useLoad('rates', currentRates);
+  usePolling(loaded, LOOK_MS);
+  usePolling(measured, RATES_LOOK_MS);
+  const { value, error, again } = loaded;
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
-  const rows = value.flatMap((topic): Row[] =>
-    topic.subscriptions.length ? topic.subscriptions.map((subscription) => ({ topic, subscription })) : [{ topic }],
-  );
-  const worst = rows.reduce<Row | undefined>(
-    (most, row) => ((row.subscription?.dead_letters ?? 0) > (most?.subscription?.dead_letters ?? 0) ? row : most),
-    undefined,
-  );
+  if (value.length === 0) return <Empty queue={name} />;
+  const rows = value
+    .flatMap((topic) =>
+      topic.subscriptions.map((subscription): Row => {
+        // Rates from before a failed request say nothing about the present.
+        const rates = (!measured.error && measured.value?.(topic.name, subscription.name)) || UNKNOWN;
+        return { topic, subscription, rates, verdict: verdictOf(subscription, rates) };
+      }),
+    )
+    .sort((a, b) => rankOf(a) - rankOf(b));
   const open = rows.find(
-    ({ topic, subscription }) => topic.name === param('topic') && subscription?.name === param('of'),
+    ({ topic, subscription }) => topic.name === param('topic') && subscription.name === param('of'),
   );
   return (
     <>
-      <Finding rows={rows} worst={worst} />
+      {open && (
+        <p class="trail">
+          <a class="act" href={hrefWith({ topic: null, of: null })}>
+            {text().allSubscriptions}
+          </a>{' '}
+          / {open.topic.name} / <b>{open.subscription.name}</b>
+        </p>
+      )}
+      <Finding rows={open ? [open] : rows} isOpen={Boolean(open)} />
       {error && <ErrorNotice error={error} again={again} />}
-      {rows.length > 0 && <Table rows={rows} open={open} />}
-      {open?.subscription && (
-        <Dead
-          key={`${open.topic.name} ${open.subscription.name}`}
-          place={{ queue: name, topic: open.topic.name, subscription: open.subscription.name }}
-          number={open.subscription.dead_letters}
-          changed={again}
-        />
+      {!error && measured.error && <ErrorNotice error={measured.error} again={measured.again} />}
+      {open ? (
+        <Opened key={`${open.topic.name} ${open.subscription.name}`} queue={name} {...open} changed={again} />
+      ) : (
+        <Table rows={rows} unread={value.filter((topic) => topic.subscriptions.length === 0)} />
       )}
     </>
   );
 }
 
-const addressOf = ({ topic, subscription }: Row) => hrefWith({ topic: topic.name, of: subscription?.name ?? null });
+const addressOf = ({ topic, subscription }: Row) => hrefWith({ topic: topic.name, of: subscription.name });
 
-function Finding({ rows, worst }: { rows: Row[]; worst: Row | undefined }) {
-  if (rows.length === 0) {
-    const example = `# queue.http.listen has the port; 7072 is its default\ncurl http://${location.hostname}:7072/api/v1/queue/topics/orders/messages -d 'hello'`;
-    return (
-      <>
-        <div class="finding">
-          <h1>{text().empty}</h1>
-          <p>{text().emptyThen}</p>
-        </div>
-        <pre class="settings" tabIndex={0}>
-          {example}
-        </pre>
-      </>
-    );
-  }
-  if (worst?.subscription) {
-    const { name, dead_letters } = worst.subscription;
-    return (
+/** The example goes through the collector, since only its address is known to work from here. */
+function Empty({ queue }: { queue: string }) {
+  const url = location.origin + withPrefix(`/api/v1/queues/${queue}/topics/orders/messages`);
+  return (
+    <>
       <div class="finding">
-        <h1>
-          <a href={addressOf(worst)}>
-            <b>{text().dead(count(dead_letters))}</b>
+        <h1>{text().empty}</h1>
+        <p>{text().emptyThen}</p>
+      </div>
+      <pre class="settings" tabIndex={0}>
+        {`curl ${url} -H 'content-type: text/plain' -d hello`}
+      </pre>
+      <p class="remark">{text().applications}</p>
+    </>
+  );
+}
+
+const ageOf = ({ subscription }: Row) => duration((subscription.oldest_age_ms ?? 0) * 1e6);
+
+function Finding({ rows, isOpen }: { rows: Row[]; isOpen: boolean }) {
+  const worstBy = (size: (row: Row) => number) =>
+    rows.filter((row) => size(row) > 0).sort((a, b) => size(b) - size(a))[0];
+  const deepest = (verdict: Verdict) => worstBy((row) => (row.verdict === verdict ? row.subscription.depth : 0));
+  const trouble = (row: Row, head: string, more: string, tone?: 'warn') => (
+    <div class="finding">
+      <h1 class={tone}>
+        {isOpen ? (
+          <b>{head}</b>
+        ) : (
+          <a href={addressOf(row)}>
+            <b>{head}</b>
           </a>
-        </h1>
-        <p>{text().deadOf(name, worst.topic.name)}</p>
-      </div>
+        )}
+      </h1>
+      <p>{more}</p>
+    </div>
+  );
+  const [stuck, dead, behind] = [deepest('stuck'), worstBy((row) => row.subscription.dead_letters), deepest('behind')];
+  if (stuck) {
+    const { name, depth } = stuck.subscription;
+    return trouble(stuck, text().isStuck(name), text().stuckThen(count(depth), stuck.topic.name, ageOf(stuck)));
+  }
+  if (dead) {
+    const { name, dead_letters } = dead.subscription;
+    return trouble(dead, text().dead(count(dead_letters)), text().deadOf(name, dead.topic.name));
+  }
+  if (behind) {
+    const { name, depth } = behind.subscription;
+    return trouble(
+      behind,
+      text().isBehind(name),
+      text().behindThen(count(depth), behind.topic.name, ageOf(behind)),
+      'warn',
     );
   }
-  const isLeft = ({ subscription }: Row) =>
-    subscription !== undefined && subscription.in_flight === 0 && (subscription.oldest_age_ms ?? 0) > LEFT_MS;
-  const left = rows.find(isLeft);
-  if (left?.subscription) {
-    const { name, depth, oldest_age_ms = 0 } = left.subscription;
-    return (
-      <div class="finding">
-        <h1 class="warn">
-          <b>{text().left(count(depth))}</b>
-        </h1>
-        <p>{text().leftOf(name, left.topic.name, duration(oldest_age_ms * 1e6))}</p>
-      </div>
-    );
-  }
-  const sum = (of: (subscription: Subscription) => number) =>
-    count(rows.reduce((all, { subscription }) => all + (subscription ? of(subscription) : 0), 0));
+  const sum = (of: (subscription: Subscription) => number) => rows.reduce((all, row) => all + of(row.subscription), 0);
+  const [depth, inFlight] = [sum((one) => one.depth), sum((one) => one.in_flight)];
+  const keepsUp = ({ verdict }: Row) => verdict === 'keeping-up';
+  const isCalm = rows.some(keepsUp) && rows.every((row) => keepsUp(row) || row.subscription.depth === 0);
+  const oldest = worstBy((row) => row.subscription.oldest_age_ms ?? 0);
+  const counts = text().counts(count(depth - inFlight), count(inFlight));
   return (
     <div class="finding">
-      <h1>{text().calm}</h1>
-      <p>
-        {text().calmThen(
-          sum(({ depth, in_flight }) => depth - in_flight),
-          sum(({ in_flight }) => in_flight),
-        )}
-      </p>
+      <h1>
+        {rows.length === 0 ? text().noSubscriptions : isCalm ? text().calm : depth === 0 ? text().idleQueue : counts}
+      </h1>
+      {isCalm ? <p>{counts}</p> : oldest && <p>{text().oldestThen(ageOf(oldest))}</p>}
     </div>
   );
 }
 
-function Table({ rows, open }: { rows: Row[]; open: Row | undefined }) {
+function Table({ rows, unread }: { rows: Row[]; unread: Topic[] }) {
+  const { topic, subscription, waiting, oldest, flight, published, acknowledged, deadShort } = text();
+  const rate = (perSecond: number | undefined) => (perSecond === undefined ? '–' : text().perSecond(perSecond));
   return (
     <table class="rows queues">
       <thead>
         <tr>
-          {[text().topic, text().subscription, text().waiting, text().oldest, text().flight, text().deadShort].map(
-            (name) => (
-              <th key={name} scope="col">
-                {name}
-              </th>
-            ),
-          )}
+          {[topic, subscription, waiting, oldest, flight, published, acknowledged, deadShort].map((name) => (
+            <th key={name} scope="col">
+              {name}
+            </th>
+          ))}
         </tr>
       </thead>
       <tbody>
         {rows.map((row) => {
-          const { topic, subscription } = row;
-          const marked = sought(!open && topic.name === param('topic'));
-          if (!subscription)
-            return (
-              <tr key={topic.name} {...marked}>
-                <th scope="row">{topic.name}</th>
-                <td class="unread">{text().unread(count(topic.messages))}</td>
-              </tr>
-            );
-          const { name, depth, in_flight, oldest_age_ms, dead_letters } = subscription;
+          const { topic, rates, verdict } = row;
+          const { name, depth, in_flight, oldest_age_ms, dead_letters } = row.subscription;
           return (
-            <tr key={`${topic.name} ${name}`} class={row === open ? 'open' : undefined} {...marked}>
-              <th scope="row">{topic.name}</th>
-              <td>{name}</td>
-              <td>{count(depth - in_flight)}</td>
-              <td>{oldest_age_ms === undefined ? '–' : duration(oldest_age_ms * 1e6)}</td>
-              <td>{count(in_flight)}</td>
+            <tr key={`${topic.name} ${name}`} data-state={verdict} {...sought(topic.name === param('topic'))}>
+              <th scope="row" title={topic.name}>
+                {topic.name}
+              </th>
               <td>
-                {dead_letters > 0 ? (
-                  <a class="bad" href={addressOf(row)}>
-                    {count(dead_letters)}
-                  </a>
-                ) : (
-                  '0'
-                )}
+                <a class="act" href={addressOf(row)} title={name}>
+                  {name}
+                </a>{' '}
+                {(verdict === 'stuck' || verdict === 'behind') && <b>{text().verdicts[verdict]}</b>}
               </td>
+              <td>{count(depth - in_flight)}</td>
+              <td>{oldest_age_ms === undefined ? '–' : ageOf(row)}</td>
+              <td>{count(in_flight)}</td>
+              <td>{rate(rates.published)}</td>
+              <td>{rate(rates.acknowledged)}</td>
+              <td class={dead_letters > 0 ? 'bad' : undefined}>{count(dead_letters)}</td>
             </tr>
           );
         })}
+        {unread.map((topic) => (
+          <tr key={topic.name} {...sought(topic.name === param('topic'))}>
+            <th scope="row" title={topic.name}>
+              {topic.name}
+            </th>
+            <td class="unread">{text().unread(count(topic.messages))}</td>
+          </tr>
+        ))}
       </tbody>
     </table>
   );

@@ -1,5 +1,31 @@
 import { expect, test } from 'vitest';
 import { grouped, payloadOf, traceOf, type Letter } from './calls';
+import { verdictOf } from './flow';
+
+test.each([
+  // Depth, oldest age in seconds, published and acknowledged per second.
+  [5000, 120, 0, 0, 'stuck'],
+  [5000, 120, undefined, 0, 'stuck'],
+  [5000, 120, undefined, undefined, undefined],
+  [5000, 20, 80, 0, undefined],
+  [5000, 20, 80, 5, undefined],
+  [5000, 120, 80, 5, 'behind'],
+  [5000, 120, 5, 80, undefined],
+  [5000, undefined, 5, 5, undefined],
+  [3, 1, 80, 78, 'keeping-up'],
+  [3, 1, undefined, undefined, undefined],
+  [0, undefined, 80, 5, 'keeping-up'],
+  [0, undefined, 0, 0, undefined],
+])('%s messages of up to %s s, with %s/s in and %s/s out: %s', (depth, age, published, acknowledged, verdict) => {
+  const subscription = {
+    name: 's',
+    depth,
+    in_flight: Math.min(depth, 1),
+    dead_letters: 0,
+    ...(age && { oldest_age_ms: age * 1000 }),
+  };
+  expect(verdictOf(subscription, { published, acknowledged })).toBe(verdict);
+});
 
 const letter = (sequence: number, error: string, more: Partial<Letter> = {}): Letter => ({
   id: `m${sequence}`,

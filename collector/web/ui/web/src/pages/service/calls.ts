@@ -21,8 +21,7 @@ export interface Portrait {
   callers: Neighbour[];
   callees: Neighbour[];
   node: Graph['nodes'][number] | undefined;
-  /** What the figures are about: the time since a fault began, else the range. */
-  shown: Range;
+  /** The figures are about the time since it began. Without one, they are about the range. */
   fault: Fault | undefined;
   cutShort: string | null;
 }
@@ -86,7 +85,6 @@ export async function portraitOf(
     callers: neighbours('to', 'from'),
     callees: neighbours('from', 'to'),
     node,
-    shown,
     fault,
     cutShort: course.cutShort ?? graph.cut_short,
   };

@@ -14,7 +14,7 @@ import { fleetOf, isGone, ofJob } from '../../components/instances';
 import { PatternsOf } from '../../components/patterns';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { destination, summarise } from '../../components/finding-text';
+import { destination, summarise, toStatements } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
 import { Neighbours, Sidecar } from './neighbours';
@@ -106,6 +106,8 @@ function Service({ service }: { service: string }) {
                 {text().common} <kbd>c</kbd>
               </a>
             )}
+            <a href={href('/exceptions', { ...carried(), service })}>{text().exceptions}</a>
+            <a href={toStatements({ service })}>{text().statements}</a>
             <a href={href('/alerts', { ...carried(), service })}>{text().alerts}</a>
             <a href={href('/metrics', { ...carried(), of: `{${ofJob(service)}}` })}>{text().metrics}</a>
           </div>
@@ -130,18 +132,8 @@ function Service({ service }: { service: string }) {
                   <Instances service={service} instances={instances} range={within} />
                 </div>
                 <aside class="notes">
-                  <Neighbours
-                    title={text().callers}
-                    service={service}
-                    all={portrait.value.callers}
-                    shown={portrait.value.shown}
-                  />
-                  <Neighbours
-                    title={text().callees}
-                    service={service}
-                    all={portrait.value.callees}
-                    shown={portrait.value.shown}
-                  />
+                  <Neighbours title={text().callers} service={service} all={portrait.value.callers} />
+                  <Neighbours title={text().callees} service={service} all={portrait.value.callees} />
                   {portrait.value.node?.proxy && <Sidecar service={service} proxy={portrait.value.node.proxy} />}
                   <PatternsOf q={own} range={within} of={of} />
                 </aside>

@@ -1,12 +1,12 @@
 // Who calls a service, whom it calls, and what its sidecar did.
-import { count, share, short } from '../../frame/figures';
-import { carried, type Range } from '../../frame/range';
+import { count, share } from '../../frame/figures';
+import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { isSlower } from '../../components/request-series';
 import { proxyText, refusedIn } from '../../components/proxies';
 import { condition } from '../../components/query-syntax';
 import { callsOf, type ProxyFigures } from '../../components/spans';
-import { took, toService } from '../../components/finding-text';
+import { rateText, took, toService, toStatements } from '../../components/finding-text';
 import type { Neighbour } from './calls';
 import { useFold } from './tables';
 import { text } from './texts';
@@ -14,17 +14,7 @@ import { text } from './texts';
 /** From this share on, failures are shown instead of the duration. */
 const FAILING = 0.01;
 
-export function Neighbours({
-  title,
-  service,
-  all,
-  shown,
-}: {
-  title: string;
-  service: string;
-  all: Neighbour[];
-  shown: Range;
-}) {
+export function Neighbours({ title, service, all }: { title: string; service: string; all: Neighbour[] }) {
   const isFailing = ({ errors, requests }: Neighbour) => errors / Math.max(1, requests) >= FAILING;
   const isTroubled = (one: Neighbour) => Number(isFailing(one) || isSlower(one.p95_nano, one.usually));
   const [rows, more] = useFold(
@@ -43,15 +33,17 @@ export function Neighbours({
               href={
                 one.kind === 'service'
                   ? toService(one.name)
-                  : href('/traces', {
-                      ...carried(),
-                      q: `${condition('service', service)} ${callsOf(one.name, one.kind)}`,
-                    })
+                  : one.kind === 'database'
+                    ? toStatements({ database: one.name, service })
+                    : href('/traces', {
+                        ...carried(),
+                        q: `${condition('service', service)} ${callsOf(one.name, one.kind)}`,
+                      })
               }
             >
               {one.name}
             </a>
-            <span>{short(one.requests / ((shown.end - shown.start) / 1000))}/s</span>
+            <span>{rateText(one.rate_per_s, '/s')}</span>
             {isFailing(one) ? (
               <b>{text().errorRate(share(one.errors / one.requests))}</b>
             ) : isSlower(one.p95_nano, one.usually) ? (

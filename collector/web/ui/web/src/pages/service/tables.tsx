@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { present } from '../../frame/file';
-import { bytes, count, duration, share, short } from '../../frame/figures';
+import { bytes, count, duration, share } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { clock, minute } from '../../frame/time';
@@ -10,7 +10,7 @@ import { isSlower, type Series } from '../../components/request-series';
 import { fullest, isGone, reasonText, type Instance } from '../../components/instances';
 import { condition } from '../../components/query-syntax';
 import { Line, Requests } from '../../components/sparkline';
-import { took } from '../../components/finding-text';
+import { rateText, took } from '../../components/finding-text';
 import type { Portrait } from './calls';
 import { text } from './texts';
 
@@ -40,7 +40,7 @@ function halved({ all, errors, slow }: Series) {
 
 export function Operations({
   service,
-  portrait: { operations, course, shown, fault },
+  portrait: { operations, course, fault },
 }: {
   service: string;
   portrait: Portrait;
@@ -69,7 +69,7 @@ export function Operations({
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ name, kind, requests, errors, p50_nano, p95_nano, usually }) => {
+          {rows.map(({ name, kind, requests, errors, rate_per_s, p50_nano, p95_nano, usually }) => {
             const traces = (and = '', order = '') =>
               href('/traces', {
                 ...carried(),
@@ -85,7 +85,7 @@ export function Operations({
                   </a>
                 </th>
                 <td>{series ? <Requests series={halved(series)} /> : <small>{text().kinds[kind]}</small>}</td>
-                <td title={count(requests)}>{short(requests / ((shown.end - shown.start) / 1000))}</td>
+                <td title={count(requests)}>{rateText(rate_per_s)}</td>
                 <td>
                   {errors > 0 ? (
                     <a href={traces(' status:error')}>

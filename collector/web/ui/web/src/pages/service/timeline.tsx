@@ -30,7 +30,10 @@ export function Timeline({ course, series, range, releases, isLate }: Drawn) {
     errors: series.errors[index] ?? 0,
     warnings: series.slow[index] ?? 0,
   }));
-  const perSecond = (of: number[]) => () => `${short(Math.max(...of) / (interval / 1000))}/s`;
+  // The first and the last bucket with requests may have data for only a part of their time, which would understate a rate.
+  const hasWholeBucket = series.all.findLastIndex(Boolean) - series.all.findIndex(Boolean) >= 2;
+  const perSecond = (of: number[]) => (most: string) =>
+    hasWholeBucket ? `${short(Math.max(...of) / (interval / 1000))}/s` : most;
   const scale = {
     above: perSecond(series.all),
     below: perSecond(bars.map((bar) => bar.errors + bar.warnings)),

@@ -3,7 +3,7 @@ import { stretches } from '../../components/request-series';
 import { withIdle } from './calls';
 import { place } from './layout';
 
-const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
+const figures = { requests: 100, errors: 0, rate_per_s: 1, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
 const edge = (from: string, to: string) => ({ from, to, ...figures });
 
 test('figures are those since a fault began, beside those before it', () => {
@@ -20,7 +20,7 @@ test('figures are those since a fault began, beside those before it', () => {
 
 test('a service that fell silent before a fault stays in the table and on the map', () => {
   const traffic = (names: string[], edges: ReturnType<typeof edge>[]) => ({
-    services: names.map((service) => ({ service, ...figures, rate_per_s: 1, spans: 100, last_time: '' })),
+    services: names.map((service) => ({ service, ...figures, spans: 100, last_time: '' })),
     graph: { nodes: names.map((name) => ({ name, kind: 'service' as const, ...figures })), edges, cut_short: null },
   });
   const { services, graph } = withIdle(traffic(['shop'], []), traffic(['shop', 'pricing'], [edge('shop', 'pricing')]));

@@ -69,17 +69,17 @@ export async function overview(range: Range, drawn: Overview, found: Findings, s
 }
 
 type Traffic = Pick<Overview, 'services' | 'graph'>;
-const IDLE = { requests: 0, errors: 0, p50_nano: null, p95_nano: null, p99_nano: null };
+const IDLE = { requests: 0, errors: 0, rate_per_s: 0, p50_nano: null, p95_nano: null, p99_nano: null };
 
 /** Adds the services and calls that only the whole range has, without requests, so that a silent service stays in sight. */
 export function withIdle({ services, graph }: Traffic, whole: Traffic): Traffic {
-  const joined = <T extends Figures>(recent: T[], all: T[], keyOf: (one: T) => string, more = {}): T[] => {
+  const joined = <T extends Figures>(recent: T[], all: T[], keyOf: (one: T) => string): T[] => {
     const known = new Set(recent.map(keyOf));
     const idle = all.filter((one) => !known.has(keyOf(one)));
-    return [...recent, ...idle.map((one) => ({ ...one, ...IDLE, proxy: undefined, ...more }))];
+    return [...recent, ...idle.map((one) => ({ ...one, ...IDLE, proxy: undefined }))];
   };
   return {
-    services: joined(services, whole.services, ({ service }) => service, { rate_per_s: 0 }),
+    services: joined(services, whole.services, ({ service }) => service),
     graph: {
       ...graph,
       nodes: joined(graph.nodes, whole.graph.nodes, ({ name }) => name),

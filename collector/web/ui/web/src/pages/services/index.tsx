@@ -1,6 +1,6 @@
 // The services: what fails, since when and where it began; the calls between them as streams; and their figures.
 import { useMemo, useRef } from 'preact/hooks';
-import { count, share, short } from '../../frame/figures';
+import { count, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { carried, now, range, refresh, useAutoRefresh, type Range } from '../../frame/range';
 import { go, href } from '../../frame/router';
@@ -19,7 +19,15 @@ import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { colourOf } from '../../components/services';
 import { callsOf, type ServiceFigures } from '../../components/spans';
 import { Line, Requests } from '../../components/sparkline';
-import { destination, summariseIncident, took, toSearch, toService } from '../../components/finding-text';
+import {
+  destination,
+  rateText,
+  summariseIncident,
+  took,
+  toSearch,
+  toService,
+  toStatements,
+} from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { overview, placeIn, silentIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
 import { place, WIDE } from './layout';
@@ -185,9 +193,15 @@ export default function Services() {
   );
 }
 
+function toNode(name: string, kind: NonNullable<Row['kind']>): string {
+  if (kind === 'service') return toService(name);
+  return kind === 'database'
+    ? toStatements({ database: name })
+    : href('/traces', { ...carried(), q: callsOf(name, kind) });
+}
+
 function Map({ overview }: { overview: Overview }) {
-  const { graph, shown } = overview;
-  const seconds = (shown.end - shown.start) / 1000;
+  const { graph } = overview;
   const { troubled, slow } = useMemo(() => troubleIn(overview), [overview]);
   const map = useMemo(() => place(graph, troubled), [graph, troubled.join('\n')]);
   if (map.streams.length === 0) return null;
@@ -215,10 +229,7 @@ function Map({ overview }: { overview: Overview }) {
           }
         />
         {map.nodes.map(({ name, kind, node, x, y, thick }) => (
-          <a
-            key={name}
-            href={kind === 'service' ? toService(name) : href('/traces', { ...carried(), q: callsOf(name, kind) })}
-          >
+          <a key={name} href={toNode(name, kind)}>
             <text class="n" x={x} y={y - 6}>
               {name.length > 26 ? `${name.slice(0, 25)}…` : name}
               <title>{name}</title>
@@ -232,7 +243,7 @@ function Map({ overview }: { overview: Overview }) {
                 text().idle
               ) : (
                 <>
-                  {short(node.requests / seconds)}/s{'  '}
+                  {node.rate_per_s !== null && `${rateText(node.rate_per_s, '/s')}  `}
                   <tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
                 </>
               )}
@@ -273,15 +284,11 @@ function Table({
   overview: Overview;
 }) {
   const fault = lasting(found?.faults);
-  const seconds = (shown.end - shown.start) / 1000;
   // Databases, caches and what is outside send no spans; what their callers saw stands in the map.
   const called = graph.nodes.filter(
     (node) => node.kind !== 'service' && !services.some(({ service }) => service === node.name),
   );
-  const all: Row[] = [
-    ...services,
-    ...called.map((node) => ({ ...node, service: node.name, rate_per_s: node.requests / seconds })),
-  ];
+  const all: Row[] = [...services, ...called.map((node) => ({ ...node, service: node.name }))];
   const failing = (one: Row) => one.errors / Math.max(1, one.requests);
   all.sort((a, b) => placeIn(order, a.service) - placeIn(order, b.service));
   const isService = (one: Row) => one.kind === undefined;
@@ -328,7 +335,7 @@ function Table({
               <th scope="row">
                 <a
                   class={isService(one) ? colourOf(one.service) : 's6'}
-                  href={isService(one) ? toService(one.service) : traces(one)}
+                  href={toNode(one.service, one.kind ?? 'service')}
                   title={one.service}
                 >
                   {one.service}
@@ -337,7 +344,7 @@ function Table({
               <td>{series && <Requests series={series} />}</td>
               <td>
                 <a href={traces(one)} title={count(one.requests)}>
-                  {silent.has(one.service) ? <b>{text().silent}</b> : short(one.rate_per_s)}
+                  {silent.has(one.service) ? <b>{text().silent}</b> : rateText(one.rate_per_s)}
                 </a>
               </td>
               <td>

@@ -9,14 +9,14 @@ vi.mock('../../components/findings', async (original) => ({
   findings: async () => ({ incidents: [], faults: [], patterns: [], releases: [] }),
 }));
 vi.mock('./calls', async (original) => {
-  const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
+  const figures = { requests: 100, errors: 0, rate_per_s: 1, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
   const names = ['checkout', 'payment'];
   const proxy = { retries: 0, refused: [{ reason: 'circuit_breaker', requests: 94 }] };
   const graph = {
     nodes: names.map((name) => ({ name, kind: 'service', ...figures })),
     edges: [{ from: 'checkout', to: 'payment', ...figures, proxy }],
   };
-  const services = names.map((service) => ({ service, rate_per_s: 1, ...figures }));
+  const services = names.map((service) => ({ service, ...figures }));
   const load = async () => ({
     graph,
     services,

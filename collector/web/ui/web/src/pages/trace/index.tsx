@@ -14,6 +14,7 @@ import { readTrace, type Trace } from '../../components/spans';
 import { traceIdIn } from '../../components/trace-id';
 import { Journey } from './journey';
 import { Logs } from './logs';
+import { isRepeat, repeatsIn, rowsOf } from './repeats';
 import { SpanDetail } from './span-detail';
 import { text } from './texts';
 import { refusalOfSpan, roleOf } from '../../components/proxies';
@@ -82,6 +83,14 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
     [tree, usual],
   );
   const chosen = tree.byId.get(param('span')) ?? cause?.first ?? slow ?? root;
+  const opened = param('repeats').split(' ').filter(Boolean);
+  const repeats = useMemo(() => repeatsIn(nodes), [nodes]);
+  const rows = useMemo(() => rowsOf(nodes, repeats, opened, chosen), [repeats, param('repeats'), chosen]);
+  const switchRepeat = (id: string) =>
+    change(
+      { repeats: (opened.includes(id) ? opened.filter((one) => one !== id) : [...opened, id]).join(' ') },
+      'replace',
+    );
   const choose = (node: Node | undefined) => {
     if (!node) return;
     // What is looked for must not stay folded away.
@@ -93,8 +102,11 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
       'replace',
     );
   };
-  const step = (by: number) =>
-    choose(nodes[Math.min(nodes.length - 1, Math.max(0, nodes.indexOf(chosen as Node) + by))]);
+  const step = (by: number) => {
+    // A closed repeat is one step, which selects its first span.
+    const stops = [...new Set(rows.map((row) => (isRepeat(row) ? row.spans[0] : row)))];
+    choose(stops[Math.min(stops.length - 1, Math.max(0, stops.indexOf(chosen) + by))]);
+  };
   const seek = (by: number) => choose(found[(found.indexOf(chosen as Node) + by + found.length) % found.length]);
   const isFolded = folded.size > 0;
   const foldAll = () =>
@@ -177,7 +189,9 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
         <Waterfall
           zoom={zoom}
           zoomTo={zoomTo}
-          nodes={nodes}
+          nodes={rows}
+          opened={opened}
+          open={switchRepeat}
           folded={folded}
           chosen={chosen}
           found={new Set(found)}

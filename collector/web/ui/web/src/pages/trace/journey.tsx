@@ -1,6 +1,6 @@
 // The way of the request, place by place: who took how much of the whole, through caches and queues to the last consumer.
 import { useContext } from 'preact/hooks';
-import { getJson } from '../../api/client';
+import { getJson, UNLIMITED } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
@@ -39,7 +39,7 @@ export function Journey({ id }: { id: string }) {
   } = useLoad(
     `journey ${id}`,
     async (signal) =>
-      (await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[]; has_more: boolean },
+      (await getJson(`/api/v1/traces/${id}/journey`, {}, signal, UNLIMITED)) as { traces: Part[]; has_more: boolean },
   );
   if (!journey) return error ? <ErrorNotice error={error} again={again} /> : null;
   const value = journey.traces;

@@ -7,6 +7,7 @@ import { JsonTree, structureOf } from '../../components/json-tree';
 import { plain } from '../../components/message';
 import { condition, fieldName } from '../../components/query-syntax';
 import type { Trace } from '../../components/spans';
+import { StackTrace } from '../../components/stack-trace';
 import { recordsOf } from './logs';
 import { text } from './texts';
 import type { Node, Tree } from '../../components/tree';
@@ -131,9 +132,7 @@ function Values({ of }: { of: Record<string, unknown> | undefined }) {
         return written.includes('\n') || written.length > 160 ? (
           <div key={key} class="long">
             <dt title={key}>{fieldName(key)}</dt>
-            <dd>
-              <pre tabIndex={0}>{written}</pre>
-            </dd>
+            <dd>{written.includes('\n') ? <StackTrace value={written} /> : <pre tabIndex={0}>{written}</pre>}</dd>
           </div>
         ) : (
           <div key={key}>

@@ -1,12 +1,15 @@
 // The spans over time. Thick: the span works itself. Thin: it waits for the spans below it. Red: the failure began here.
 // A red end: the failure was passed on. Pale: a proxy of the service. Only the spans near the window are in the page.
 // Dragging over the bars zooms in on that time.
-import { useCallback, useContext, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useCallback, useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { memo } from '../../components/memo';
 import { refusalOfSpan, roleOf } from '../../components/proxies';
-import { isNarrow, useRows } from '../../components/rows';
+import { isNarrow } from '../../components/narrow';
+import { useRows } from '../../components/rows';
 import { Colours } from '../../components/services';
+import { briefly, statementOf } from '../../components/statement';
+import { isRepeat, type Repeat } from './repeats';
 import { text } from './texts';
 import { httpStatusOf, marks, nextTry, ownWork, type Node } from '../../components/tree';
 
@@ -22,7 +25,10 @@ const DRAG_MIN = 6;
 interface Wanted {
   zoom: Zoom;
   zoomTo: (zoom: Zoom) => void;
-  nodes: Node[];
+  nodes: (Node | Repeat)[];
+  /** The ids of the repeats whose spans are drawn. */
+  opened: string[];
+  open: (id: string) => void;
   folded: Set<string>;
   chosen: Node | undefined;
   found: Set<Node>;
@@ -30,11 +36,18 @@ interface Wanted {
   fold: (id: string) => void;
 }
 
-export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, fold }: Wanted) {
+export function Waterfall({ zoom, zoomTo, nodes, opened, open, folded, chosen, found, choose, fold }: Wanted) {
   const colourOf = useContext(Colours);
   const list = useRef<HTMLOListElement>(null);
   const scroller = useRef<HTMLDivElement>(null);
-  const keyOf = useCallback((index: number) => nodes[index]?.span.span_id ?? index, [nodes]);
+  const keyOf = useCallback(
+    (index: number) => {
+      const row = nodes[index];
+      return !row ? index : isRepeat(row) ? `repeat ${row.id}` : row.span.span_id;
+    },
+    [nodes],
+  );
+  const hasStatements = useMemo(() => nodes.some((row) => statementOf(firstOf(row).span)), [nodes]);
   const rows = useRows({ count: nodes.length, row: isNarrow() ? 36 : 24, list, scroller, keyOf, isEven: true });
   const at = chosen ? nodes.indexOf(chosen) : -1;
   useEffect(() => {
@@ -77,7 +90,7 @@ export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, 
   const left = (mark: number) => ({ left: percent(mark, zoom) });
   return (
     <div
-      class="fall"
+      class={hasStatements ? 'fall has-statements' : 'fall'}
       onPointerDown={begin}
       onPointerMove={(event) => drag && setDrag([drag[0], clamped(event)])}
       onPointerUp={end}
@@ -101,8 +114,10 @@ export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, 
       <div ref={scroller} class="window">
         <ol ref={list} class="spans" style={{ height: `${rows.height}px` }}>
           {rows.items.map((item) => {
-            const node = nodes[item.index];
-            if (!node) return null;
+            const row = nodes[item.index];
+            if (!row) return null;
+            const node = firstOf(row);
+            const isFound = isRepeat(row) ? row.spans.some((one) => found.has(one)) : found.has(row);
             return (
               <li
                 key={item.key}
@@ -111,22 +126,78 @@ export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, 
                 style={{ transform: `translateY(${item.start - rows.top}px)` }}
                 aria-setsize={nodes.length}
                 aria-posinset={item.index + 1}
-                class={`${colourOf(node.span.service)}${node.failure === 'cause' ? ' x' : node.failure === 'passed' ? ' e' : ''}${node === chosen ? ' sel' : ''}${found.has(node) ? ' found' : ''}${roleOf(node.span) ? ' proxy' : ''}`}
+                class={`${colourOf(node.span.service)}${node.failure === 'cause' ? ' x' : node.failure === 'passed' ? ' e' : ''}${row === chosen ? ' sel' : ''}${isFound ? ' found' : ''}${roleOf(node.span) ? ' proxy' : ''}`}
               >
-                <Row
-                  node={node}
-                  zoom={zoom}
-                  isFolded={folded.has(node.span.span_id)}
-                  isChosen={node === chosen}
-                  choose={choose}
-                  fold={fold}
-                />
+                {isRepeat(row) ? (
+                  <RepeatRow repeat={row} zoom={zoom} isOpen={opened.includes(row.id)} open={open} />
+                ) : (
+                  <Row
+                    node={node}
+                    zoom={zoom}
+                    isFolded={folded.has(node.span.span_id)}
+                    isChosen={node === chosen}
+                    choose={choose}
+                    fold={fold}
+                  />
+                )}
               </li>
             );
           })}
         </ol>
       </div>
     </div>
+  );
+}
+
+const firstOf = (row: Node | Repeat) => (isRepeat(row) ? row.spans[0] : row);
+
+/** The service and the name of a span, with its statement. A name that only repeats the start of the statement is left out. */
+function Label({ span }: Pick<Node, 'span'>) {
+  const statement = briefly(statementOf(span));
+  return (
+    <>
+      <b>{span.service}</b> {roleOf(span) && <small>{roleOf(span)} </small>}
+      {!statement.toLowerCase().startsWith(span.name.toLowerCase()) && span.name}
+      {statement && <code> {statement}</code>}
+    </>
+  );
+}
+
+const titleOf = ({ span }: Node) => `${span.service ?? ''} ${span.name} ${briefly(statementOf(span))}`.trim();
+const indent = ({ depth }: Node) => ({ paddingLeft: `${Math.min(depth, 16) * 14}px` });
+
+interface RepeatRowProps {
+  repeat: Repeat;
+  zoom: Zoom;
+  isOpen: boolean;
+  open: (id: string) => void;
+}
+
+function RepeatRow({ repeat: { id, spans, total }, zoom, isOpen, open }: RepeatRowProps) {
+  const [first] = spans;
+  // Spans that are too close to tell apart are drawn as one, so that thousands need few elements.
+  const stretches: [number, number][] = [];
+  for (const { start, end } of spans) {
+    const last = stretches.at(-1);
+    if (last && start - last[1] < (zoom.to - zoom.from) / 400) last[1] = Math.max(last[1], end);
+    else stretches.push([start, end]);
+  }
+  return (
+    <>
+      <span class="name" style={indent(first)}>
+        <button type="button" aria-expanded={isOpen} title={titleOf(first)} onClick={() => open(id)}>
+          <span class="repeats">{count(spans.length)} ×</span> <Label span={first.span} />
+        </button>
+      </span>
+      <span class="took" title={text().inTotal}>
+        {duration(total)}
+      </span>
+      <div class="time">
+        {stretches.map(([from, to]) => (
+          <i key={from} style={placeOf(from, to, zoom)} />
+        ))}
+      </div>
+    </>
   );
 }
 
@@ -140,19 +211,13 @@ interface RowOf {
 }
 
 const Row = memo(function Row({ node, zoom, isFolded, isChosen, choose, fold }: RowOf) {
-  const { span, depth } = node;
+  const { span } = node;
   const status = httpStatusOf(span);
   return (
     <>
-      <span class="name" style={{ paddingLeft: `${Math.min(depth, 16) * 14}px` }}>
-        <button
-          type="button"
-          aria-pressed={isChosen}
-          title={`${span.service ?? ''} ${span.name}`}
-          onClick={() => choose(node)}
-        >
-          <b>{span.service}</b> {roleOf(span) && <small>{roleOf(span)} </small>}
-          {span.name}
+      <span class="name" style={indent(node)}>
+        <button type="button" aria-pressed={isChosen} title={titleOf(node)} onClick={() => choose(node)}>
+          <Label span={span} />
           {node.failure && status >= 400 && <em> {status}</em>}
         </button>
         {node.children.length > 0 && (
@@ -169,11 +234,7 @@ const Row = memo(function Row({ node, zoom, isFolded, isChosen, choose, fold }: 
 
 function Bar({ node, zoom }: { node: Node; zoom: Zoom }) {
   if (node.end < zoom.from || node.start > zoom.to) return <div class="time" />;
-  const within = (time: number) => Math.min(zoom.to, Math.max(zoom.from, time)) - zoom.from;
-  const stretch = (from: number, to: number) => ({
-    left: percent(within(from), zoom),
-    width: percent(within(to) - within(from), zoom),
-  });
+  const within = (time: number) => offsetIn(time, zoom);
   // A moment between two calls is too short to be seen.
   const work = ownWork(node).filter(
     ([from, to]) => node.children.length === 0 || within(to) - within(from) > (zoom.to - zoom.from) / 250,
@@ -182,9 +243,9 @@ function Bar({ node, zoom }: { node: Node; zoom: Zoom }) {
   const side = sideFor(note, node, zoom);
   return (
     <div class="time">
-      <u style={stretch(node.start, node.end)} />
+      <u style={placeOf(node.start, node.end, zoom)} />
       {(node.failure === 'cause' ? [[node.start, node.end] as [number, number]] : work).map(([from, to]) => (
-        <i key={from} style={stretch(from, to)} />
+        <i key={from} style={placeOf(from, to, zoom)} />
       ))}
       {side && (
         <q
@@ -217,6 +278,13 @@ function noteOf(node: Node): string {
   const onward = next === 'last' ? text().gaveUp : next ? text().again(duration(next.after)) : '';
   return [refusalOfSpan(node.span), node.span.status_message?.slice(0, 60), onward].filter(Boolean).join(', ');
 }
+
+const offsetIn = (time: number, zoom: Zoom) => Math.min(zoom.to, Math.max(zoom.from, time)) - zoom.from;
+
+const placeOf = (from: number, to: number, zoom: Zoom) => ({
+  left: percent(offsetIn(from, zoom), zoom),
+  width: percent(offsetIn(to, zoom) - offsetIn(from, zoom), zoom),
+});
 
 function percent(nanoseconds: number, { from, to }: Zoom): string {
   return `${((nanoseconds / (to - from)) * 100).toFixed(3)}%`;

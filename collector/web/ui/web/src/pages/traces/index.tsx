@@ -1,6 +1,7 @@
 // Traces of which some span matches a query: how long each took, how many of its spans failed, and through which services it went.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
+import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { rangeParams, now, range, refresh } from '../../frame/range';
 import { change, go, href, param, path } from '../../frame/router';
@@ -111,6 +112,7 @@ export default function TracesPage() {
   const [choosesColumns, setChoosesColumns] = useState(false);
   const columns = named(param('columns')).slice(0, COLUMNS_MAX);
   useTitle(q || text().title);
+  useKeys(listKeys('.found li > a'));
   // `/ui/traces/ID` is what people guess, and a query in a link may be an id.
   const id = path.value.split('/')[2] || traceIdIn(q);
   useEffect(() => {
