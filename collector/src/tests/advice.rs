@@ -105,6 +105,20 @@ async fn each_sender_is_told_what_it_lacks_and_an_empty_search_hears_what_may_be
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_service_without_logs_is_named_once_another_sends_them_through_its_sdk() {
+    let collector = Harness::start();
+    let with_sdk = |service: &str| json!({ "service.name": service, "telemetry.sdk.name": "opentelemetry" });
+    for service in ["web", "worker"] {
+        send_spans(&collector, with_sdk(service), json!({})).await;
+    }
+    assert_eq!(advice(&collector).await, [""; 0]);
+    let resource = json!({ "attributes": attributes(&with_sdk("web")) });
+    let scope = json!({ "logRecords": vec![json!({ "severityNumber": 9 }); 20] });
+    send(&collector, "/v1/logs", &json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [scope] }] })).await;
+    assert_eq!(advice(&collector).await, ["no_logs worker 20"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn replicas_without_an_id_have_their_true_increase_and_are_named() {
     let collector = Harness::start();
     let now = now_ms();

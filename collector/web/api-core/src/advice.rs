@@ -26,6 +26,11 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
             format!("no log record has a trace id ({count} checked)"),
             "the service sends spans: send its logs through OpenTelemetry too, to link logs to traces",
         ),
+        Problem::NoLogs => (
+            format!("the service sends spans ({count} received), but no log records"),
+            "if it writes logs, set OTEL_LOGS_EXPORTER=otlp and keep the OpenTelemetry handler on its root logger: \
+             Celery removes it unless worker_hijack_root_logger is False",
+        ),
         Problem::NotInstrumented => (
             format!("no log record has a trace id ({count} checked), and the service sends no spans"),
             "the OpenTelemetry agent for its language adds both without code changes",

@@ -32,6 +32,7 @@ pub enum Problem {
     NoService,
     NoLevel,
     NoTraceId,
+    NoLogs,
     NotInstrumented,
     NotSampled,
     NoRoute,

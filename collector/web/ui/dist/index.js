@@ -1,1 +1,1 @@
-import{In as e,Lt as t,St as n,an as r,fr as i,ft as a,yt as o}from"./shared.js";o(),e(),t(),n(),i(r(a,{}),document.body);
+import{Bt as e,Hn as t,Ht as n,Sr as r,St as i,Tt as a,dn as o,ht as s,yr as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),i(),t(),n(),a(),e(),r(o(s,{}),document.body);

@@ -331,6 +331,10 @@ fn with_shared_variables(shape: &str, records: &[Record]) -> String {
         }
         message.push_str(piece);
     }
+    // The digit groups of one number, as in 12,500, are variables of their own.
+    while message.contains("…,…") {
+        message = message.replace("…,…", "…");
+    }
     message
 }
 

@@ -31,6 +31,7 @@ pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advic
     checker.check_services()?;
     checker.check_levels()?;
     checker.check_trace_ids()?;
+    checker.check_logs()?;
     checker.check_sampling()?;
     checker.check_routes()?;
     checker.check_statuses()?;
@@ -95,9 +96,23 @@ impl<'a> Checker<'a> {
             return Ok(());
         }
         let Some(spans) = self.count(Signal::Spans, "*")? else { return Ok(()) };
-        let (traced, untraced) = without.into_iter().partition(|(service, _)| spans.contains_key(service));
+        let (mut traced, untraced): (Counts, Counts) =
+            without.into_iter().partition(|(service, _)| spans.contains_key(service));
+        // An SDK adds the id wherever there is one, so these records were written outside of requests.
+        let Some(from_sdk) = self.count(Signal::Logs, "telemetry.sdk.name:*")? else { return Ok(()) };
+        traced.retain(|service, _| !from_sdk.contains_key(service));
         self.note(Problem::NoTraceId, traced);
         self.note(Problem::NotInstrumented, untraced);
+        Ok(())
+    }
+
+    /// Applies only if other services send logs through an SDK; otherwise the logs are kept elsewhere on purpose.
+    fn check_logs(&mut self) -> Result<(), ApiError> {
+        if self.count(Signal::Logs, "telemetry.sdk.name:*")?.is_some_and(|from_sdk| !from_sdk.is_empty()) {
+            let of_sdk = "telemetry.sdk.name=opentelemetry NOT service=outrigger";
+            let silent = self.lacking((Signal::Spans, of_sdk), (Signal::Logs, "*"))?;
+            self.note(Problem::NoLogs, silent);
+        }
         Ok(())
     }
 

@@ -19,6 +19,10 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     `로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`,
     '로그를 트레이스와 연결하려면 스팬처럼 로그도 OpenTelemetry로 보내세요.',
   ],
+  no_logs: (number) => [
+    `스팬은 ${number}건 보냈지만 로그 레코드는 없습니다`,
+    '로그를 남기는 서비스라면 OTEL_LOGS_EXPORTER=otlp를 설정하고 루트 로거의 OpenTelemetry 핸들러를 유지하세요. Celery는 worker_hijack_root_logger가 False가 아니면 핸들러를 제거합니다.',
+  ],
   not_instrumented: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`,
     '해당 언어의 OpenTelemetry 에이전트를 쓰면 코드 수정 없이 둘 다 추가됩니다.',
