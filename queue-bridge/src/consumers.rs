@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use service::{Caller, Proof};
 use std::collections::HashMap;
 
-/// Who pulls.
+/// The identity of a consumer.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct ConsumerId {
     /// The name of its token or certificate; empty without one.
@@ -50,7 +50,7 @@ pub struct ConsumerList {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Consumer")]
 pub struct ConsumerBody {
-    /// Who it is.
+    /// Its identity.
     #[serde(flatten)]
     pub id: ConsumerId,
     /// The time since its last pull began or ended. A pull waits for up to 30 seconds.

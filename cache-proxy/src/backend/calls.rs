@@ -42,6 +42,8 @@ pub(crate) struct Call {
     slot: Option<u16>,
     /// The keys that it may change; empty for a read.
     written_keys: Vec<Vec<u8>>,
+    /// Its last command returns the connection to its own database.
+    ends_with_select: bool,
     memory: Reservation,
 }
 
@@ -54,7 +56,8 @@ impl Call {
         for words in commands {
             pipeline.add_command(command_of(words));
         }
-        Ok(Call { commands: pipeline, slot: Some(slot_of(key)), written_keys: Vec::new(), memory })
+        let ends_with_select = matches!(commands, [.., [b"SELECT", _]]);
+        Ok(Call { commands: pipeline, slot: Some(slot_of(key)), written_keys: Vec::new(), ends_with_select, memory })
     }
 
     /// Prepares one command that may change `keys`. There must be at least one.
@@ -256,6 +259,7 @@ impl Backend {
                 node.pool.close_idle();
                 self.doubt_topology();
             }
+            None if call.ends_with_select && matches!(replies.values.last(), Some(Value::ServerError(_))) => {}
             None if client.is_reusable() => node.pool.idle().push((client, failovers)),
             None => {}
         }

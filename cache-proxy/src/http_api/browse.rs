@@ -92,6 +92,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
 }
 
 async fn databases(context: RequestContext) -> ApiResult {
+    context.admit_to_all_keys()?;
     let (default, mut sizes) = keys_of(&context)?.databases().await?;
     sizes.retain(|_, keys| *keys > 0);
     sizes.entry(default).or_default();
@@ -101,6 +102,7 @@ async fn databases(context: RequestContext) -> ApiResult {
 
 async fn browse(context: RequestContext, Parameters(parameters): Parameters<BrowseParameters>) -> ApiResult {
     context.admit_to_all_keys()?;
+    context.admit(Command::Scan, b"0")?;
     context.admit_to_database(parameters.database)?;
     let (keys, prefix) = (keys_of(&context)?, parameters.prefix.as_bytes());
     let (mut node, mut cursor) = parameters.cursor.as_deref().map_or(Ok((0, 0)), parse_cursor)?;

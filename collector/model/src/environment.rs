@@ -2,6 +2,7 @@
 //!
 //! Start at [`Environment`].
 
+use crate::LabelSet;
 use crate::filter::{AttributeScope, Field, Filter};
 use crate::series::{FoundSeries, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
 use crate::stream::Stream;
@@ -29,6 +30,19 @@ impl Environment {
     /// Whether a stream belongs to it.
     pub fn has(&self, stream: &Stream) -> bool {
         *stream.environment() == *self.0
+    }
+
+    /// Whether a series belongs to it; `None` if the series names no environment.
+    pub fn has_series(&self, labels: &LabelSet) -> Option<bool> {
+        let mut names = ENVIRONMENT_LABELS.into_iter().map(|label| labels.get(label));
+        names.find(|name| !name.is_empty()).map(|name| *name == *self.0)
+    }
+
+    /// Whether a name says that an environment serves users, as `production` and `prod-eu` do.
+    pub fn is_production(name: &str) -> bool {
+        ["prod", "prd", "live"]
+            .iter()
+            .any(|start| name.get(..start.len()).is_some_and(|own| own.eq_ignore_ascii_case(start)))
     }
 
     /// Matches the records of its streams.
@@ -65,11 +79,8 @@ impl std::fmt::Debug for SeriesOfEnvironment<'_> {
 impl SeriesSource for SeriesOfEnvironment<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let mut found = self.source.find(selection, watch)?;
-        if let Some(Environment(wanted)) = self.environment {
-            found.retain(|series| {
-                let mut names = ENVIRONMENT_LABELS.into_iter().map(|label| series.labels.get(label));
-                names.find(|name| !name.is_empty()).map_or(self.has_unlabelled, |name| *name == **wanted)
-            });
+        if let Some(wanted) = self.environment {
+            found.retain(|series| wanted.has_series(&series.labels).unwrap_or(self.has_unlabelled));
         }
         Ok(found)
     }

@@ -130,7 +130,8 @@ impl BackendKind {
             (RabbitMq | Kafka, Peeking) => {
                 Yes("only those that the queue-bridge has fetched for consumers of the HTTP API")
             }
-            (RabbitMq | Kafka, Purging) => Yes("delayed messages and retries still arrive when they are due"),
+            (RabbitMq, Purging) => Yes("delayed messages, retries and messages held by native consumers are kept"),
+            (Kafka, Purging) => Yes("delayed messages and retries still arrive when they are due"),
             (RabbitMq, TopicSettings) => No("set a policy on the queues"),
             (Kafka, TopicSettings) => No("set `retention.ms` and `retention.bytes` at the broker"),
             (RabbitMq | Kafka, DeadLetterLimits) => No("dead letters stay until you redrive or delete them"),

@@ -236,6 +236,9 @@ impl QueueBackend for BrokerBackend {
         let subscription = self.find(of)?;
         let _alone = self.lock(&subscription.queue.name).await;
         self.close_session(&subscription.queue.name).await;
+        if self.session(&subscription.queue.name).is_some_and(|session| session.closing.is_requested()) {
+            return Err(self.kind().unavailable("it has not taken back the messages in flight, so nothing was purged"));
+        }
         self.broker.purge(&subscription.queue).await
     }
 

@@ -154,7 +154,7 @@ impl Topic {
     }
 
     /// When the first message from `sequence` on was published that can be handed out, or one shortly before it.
-    /// With that comes the sequence of the message to read for the exact time, if it is within a group of a part.
+    /// Also returns the sequence of the message to read for the exact time, if it is within a group of a part.
     pub(crate) fn oldest_from(&self, sequence: u64, now: Now) -> Option<(Timestamp, Option<u64>)> {
         for part in self.parts.values().filter(|part| part.last() >= sequence) {
             if part.run().unseen(sequence, now).waiting == 0 {

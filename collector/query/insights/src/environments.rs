@@ -3,15 +3,19 @@
 //! Start at [`Environments::of`].
 
 use crate::findings::query_text::equals;
-use executor::QueryGuard;
-use model::{ENVIRONMENT_KEYS, Environment, TimeRange, UNNAMED_SERVICE};
+use crate::findings::{newest, oldest};
+use basics::Timestamp;
+use executor::{HistogramRequest, QueryGuard, SearchRequest};
+use model::{ENVIRONMENT_KEYS, Environment, Filter, TimeRange, TimeStep, UNNAMED_SERVICE};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-/// Most environments that are told apart. The records of further ones are found only without an environment.
+/// Most environments that are told apart, and as many again of production. The records of further ones are found only without an
+/// environment.
 const ENVIRONMENTS_MAX: usize = 50;
-/// The names of an environment that serves users, in lower case. Its name may go on, as in `prod-eu`.
-const PRODUCTION: [&str; 3] = ["prod", "prd", "live"];
+/// The steps of a range in which the first record of an environment is placed.
+const STEPS: u32 = 360;
 
 /// The environments of a time.
 #[derive(Debug, Default)]
@@ -20,7 +24,7 @@ pub struct Environments(pub BTreeMap<Environment, EnvironmentSenders>);
 /// The senders of one environment.
 #[derive(Debug, Default)]
 pub struct EnvironmentSenders {
-    /// The names of its services, apart from those that only proxies report.
+    /// The names of its services, apart from those that only proxies without an environment report.
     pub services: BTreeSet<Box<str>>,
     /// Which of [`ENVIRONMENT_KEYS`] they use.
     uses_key: [bool; 2],
@@ -34,14 +38,15 @@ impl Environments {
             crate::for_each_stream(&snapshot.in_environment(None), range, guard, &mut |stream| {
                 let (name, service) = (stream.environment(), stream.service().unwrap_or(UNNAMED_SERVICE));
                 let place = all.iter().position(|(known, _)| **known == *name).unwrap_or(all.len());
-                if place == all.len() && place < ENVIRONMENTS_MAX {
+                if place == all.len() && place < ENVIRONMENTS_MAX * if Environment::is_production(name) { 2 } else { 1 }
+                {
                     all.push((name.into(), EnvironmentSenders::default()));
                 }
                 let Some((_, senders)) = all.get_mut(place) else { return };
                 if let Some(key) = ENVIRONMENT_KEYS.iter().position(|key| stream.resource_text(key).is_some()) {
                     senders.uses_key[key] = true;
                 }
-                if !senders.services.contains(service) && stream.proxy().is_none() {
+                if !senders.services.contains(service) && (stream.proxy().is_none() || name != Environment::NONE) {
                     senders.services.insert(service.into());
                 }
             });
@@ -68,20 +73,65 @@ impl Environments {
     /// The one to show first: production, else the senders without an environment, else the largest.
     pub fn primary(&self) -> Option<&Environment> {
         let rank = |(Environment(name), senders): &(&Environment, &EnvironmentSenders)| {
-            let is_production = PRODUCTION.iter().any(|start| name.to_ascii_lowercase().starts_with(start));
-            (is_production, **name == *Environment::NONE && !senders.services.is_empty(), senders.services.len())
+            (
+                Environment::is_production(name),
+                **name == *Environment::NONE && !senders.services.is_empty(),
+                senders.services.len(),
+            )
         };
         self.0.iter().rev().max_by_key(rank).map(|(environment, _)| environment)
     }
 
     /// The condition for the records of an environment, in the search language.
     pub fn query_of(&self, environment: &Environment) -> String {
-        let [current, former] = ENVIRONMENT_KEYS.map(|key| equals(key, &environment.0));
+        let [current, former, either] = queries_of(environment);
         match self.0.get(environment).map_or([true; 2], |senders| senders.uses_key) {
-            _ if *environment.0 == *Environment::NONE => ENVIRONMENT_KEYS.map(|key| format!("NOT {key}:*")).join(" "),
             [true, false] => current,
             [false, true] => former,
-            [true, true] | [false, false] => format!("({current} OR {former})"),
+            [true, true] | [false, false] => either,
         }
+    }
+}
+
+/// The conditions for an environment that is named by the current key, by the former one, and by either.
+pub(crate) fn queries_of(environment: &Environment) -> [String; 3] {
+    if *environment.0 == *Environment::NONE {
+        return [(); 3].map(|()| ENVIRONMENT_KEYS.map(|key| format!("NOT {key}:*")).join(" "));
+    }
+    let [current, former] = ENVIRONMENT_KEYS.map(|key| equals(key, &environment.0));
+    let either = format!("({current} OR {former})");
+    [current, former, either]
+}
+
+/// The time within a range from which the environment of some snapshots has records, or shortly before it.
+pub(crate) fn known_from(snapshots: &[&Snapshot], range: TimeRange, guard: &QueryGuard) -> Timestamp {
+    let of_all = snapshots.iter().map(|snapshot| oldest(snapshot)).min().unwrap_or(Timestamp::MAX);
+    let rest = TimeRange { start: of_all.max(range.start).min(range.end), ..range };
+    let limited = snapshots.iter().filter(|snapshot| snapshot.environment().is_some());
+    limited.filter_map(|snapshot| first_match(snapshot, &Filter::All, rest, guard)).min().unwrap_or(rest.start)
+}
+
+/// The time of the first match in a range, or shortly before it. That is the start of the range if there are matches in as long a
+/// time before it, or if the query fails.
+pub(crate) fn first_match(
+    snapshot: &Snapshot,
+    filter: &Filter,
+    range: TimeRange,
+    guard: &QueryGuard,
+) -> Option<Timestamp> {
+    let range = TimeRange { end: range.end.min(newest(snapshot)).max(range.start), ..range };
+    let length = range.end.since(range.start);
+    let step = Duration::from_secs(length.as_secs() / u64::from(STEPS) + 1);
+    let before = TimeRange { start: range.start.saturating_sub(length), end: range.start.saturating_add(step) };
+    let request = SearchRequest { filter: filter.clone(), range: before, limit: 1, before: None, after_sequence: None };
+    if !executor::search(snapshot, &request, guard).is_ok_and(|found| found.records.is_empty()) {
+        return Some(range.start);
+    }
+    let bucket = TimeStep::utc(step);
+    match executor::histogram(snapshot, &HistogramRequest { filter: request.filter, range, bucket }, guard) {
+        Ok(counts) if counts.cut_short.is_none() => {
+            counts.buckets.iter().find(|bucket| bucket.count > 0).map(|bucket| bucket.start.max(range.start))
+        }
+        Ok(_) | Err(_) => Some(range.start),
     }
 }

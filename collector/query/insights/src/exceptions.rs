@@ -11,8 +11,8 @@ mod reader;
 
 pub use frames::Frame;
 
+use crate::findings::compared_from;
 use crate::findings::query_text::{equals, of_service, of_texts, phrase, texts_of};
-use crate::findings::{compared_from, oldest};
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::scanning::scan_all;
@@ -124,8 +124,8 @@ pub(crate) fn exceptions_since(
     start: Timestamp,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
-    let known_from = start.max(oldest(snapshots[0]).min(oldest(snapshots[1]))).min(request.range.end);
     let window = TimeRange { start, end: request.range.end };
+    let known_from = crate::environments::known_from(&snapshots, window, guard);
     let mut result = ExceptionsResult { known_from, ..ExceptionsResult::default() };
     let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
     for snapshot in snapshots {

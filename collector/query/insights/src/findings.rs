@@ -135,6 +135,8 @@ pub struct FindingsResult {
     pub scanned: u64,
     /// Why findings may be missing.
     pub cut_short: Option<CutShort>,
+    /// The environments whose own findings are complete, even if those of another are cut short.
+    pub finished: Vec<model::Environment>,
     /// What it took.
     pub work: Work,
 }
@@ -174,6 +176,11 @@ impl std::fmt::Debug for FindingsSources<'_> {
 }
 
 impl FindingsResult {
+    /// Damage does not pass, so waiting for a better result would blind a watcher.
+    fn is_usable(&self) -> bool {
+        self.cut_short.is_none_or(|reason| reason == CutShort::Damaged)
+    }
+
     /// The findings of an incident, its cause first.
     pub fn findings_of(&self, incident: &Incident) -> Vec<Finding> {
         let faults = self
@@ -202,7 +209,8 @@ fn look(
     let (FindingsSources { logs, spans, .. }, range) = (sources, request.range);
     let compared_from = compared_from(range);
     // A fault may begin within the first minutes of data.
-    let known_from = compared_from.max(oldest(logs).min(oldest(spans))).min(range.end);
+    let known_from =
+        crate::environments::known_from(&[logs, spans], TimeRange { start: compared_from, ..range }, guard);
     // Time after the last record would only widen the cells.
     let is_live = sources.watch.is_some_and(|watch| watch.is_live);
     let known_until =
@@ -333,7 +341,7 @@ pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
 }
 
 /// The time of the newest record, or after it.
-fn newest(snapshot: &Snapshot) -> Timestamp {
+pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
     let in_memory = snapshot.batches().iter().map(|batch| batch.time_range().end);
     let in_parts = snapshot.parts().iter().map(|part| part.time_range().end);
     in_memory.chain(in_parts).max().unwrap_or(Timestamp::MIN)

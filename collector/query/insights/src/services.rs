@@ -139,8 +139,8 @@ pub fn services(
 }
 
 /// The part of a range for which there may be spans: rates are computed from its length.
-pub fn time_with_data(snapshot: &Snapshot, range: TimeRange) -> TimeRange {
-    TimeRange { start: crate::findings::oldest(snapshot).clamp(range.start, range.end.max(range.start)), ..range }
+pub fn time_with_data(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> TimeRange {
+    TimeRange { start: crate::environments::known_from(&[snapshot], range, guard).max(range.start), ..range }
 }
 
 /// The labels of the services that have spans, in order. It never pairs spans, so it is cheap over long ranges.

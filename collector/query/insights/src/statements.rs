@@ -257,7 +257,7 @@ impl Accumulator for Reader {
         let (times, durations, statuses) = (batch.times(), spans.durations(), spans.statuses());
         let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
         for row in matches.rows() {
-            let Some(number) = self.catalog.number_of(&statements, row, held)? else { continue };
+            let Some(number) = self.catalog.number_of(&statements, row, held, guard)? else { continue };
             let (time, nanos, weight) =
                 (times[row], durations[row].max(0), trace_states.text(row).map_or(Weight::ONE, Weight::of));
             if number == self.tallies.len() {

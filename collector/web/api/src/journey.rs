@@ -41,7 +41,7 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
     let (state, guard) = (&ctx.state, ctx.guard);
     let trace_id = parse_trace_id(&trace_id)?;
     let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
-    let [logs, spans] = state.snapshots(ctx.tenant);
+    let [logs, spans] = state.limited_to(None).snapshots(ctx.tenant);
     let requested = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if requested.records.is_empty() {
         let message = ctx.lacks().after(format!("no spans found for trace {trace_id}"));

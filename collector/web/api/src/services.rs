@@ -89,7 +89,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let response = insights::services(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
-    let known = insights::time_with_data(&ctx.snapshot(), range);
+    let known = insights::time_with_data(&ctx.snapshot(), range, ctx.guard);
     ctx.json(&Services {
         services: response.groups.iter().map(|group| service_figures(group, known)).collect(),
         range: range_of(range),
@@ -141,7 +141,7 @@ fn operations(
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let request = ServicesRequest { filter, range };
     let response = insights::operations(&ctx.snapshot(), &service, &request, ctx.guard)?;
-    let known = insights::time_with_data(&ctx.snapshot(), range);
+    let known = insights::time_with_data(&ctx.snapshot(), range, ctx.guard);
     let operations = response.groups.iter().filter_map(|group| {
         let operation = group.operation.as_ref()?;
         Some(OperationFigures {
@@ -160,7 +160,7 @@ fn operations(
 fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
     let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let graph = insights::service_graph(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
-    let known = insights::time_with_data(&ctx.snapshot(), range);
+    let known = insights::time_with_data(&ctx.snapshot(), range, ctx.guard);
     let nodes = graph.nodes.iter().map(|node| GraphNode {
         name: Cow::Borrowed(&node.name),
         kind: NodeKindName(node.kind.name().into()),

@@ -63,7 +63,7 @@ fn each_of_incident(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, ta
 }
 
 fn each(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
-    let snapshot = ctx.state.about(signal).store.snapshot_of(ctx.tenant);
+    let snapshot = ctx.state.about(signal).store.snapshot_of(ctx.tenant).in_environment(ctx.state.environment.as_ref());
     let request = ExportRequest { filter: Filter::All, range, before: None, columns: None };
     let mut outcome = Ok(());
     let response = executor::export(&snapshot, &request, ctx.guard, &mut |row| {

@@ -38,7 +38,8 @@ pub(crate) fn write(ctx: &QueryContext<'_>, range: TimeRange, out: &mut Output<'
     let Some(tenant) = ctx.tenant else { return Ok((0, 0)) };
     let store = &ctx.state.metrics.history;
     let (snapshot, selection, watch) = (store.snapshot(tenant), selection(range), ctx.guard.for_series());
-    let found = snapshot.find(&selection, &watch).map_err(|error| refused(ctx, &error))?;
+    let mut found = snapshot.find(&selection, &watch).map_err(|error| refused(ctx, &error))?;
+    found.retain(|series| ctx.state.shows(&series.labels));
     let (mut plain, mut deltas) = (Request::new(Member::Metrics), Request::new(Member::Deltas));
     let (mut counts, mut outcome) = ((0, 0), Ok(()));
     let read = snapshot.read(&selection, &found, &watch, &mut |place, samples| {
@@ -56,7 +57,9 @@ pub(crate) fn write(ctx: &QueryContext<'_>, range: TimeRange, out: &mut Output<'
     outcome?;
     read.map_err(|error| refused(ctx, &error))?;
     for (labels, exemplars) in snapshot.exemplars(&selection, &watch).map_err(|error| refused(ctx, &error))? {
-        plain.series(&labels, &exemplars, exemplar, out)?;
+        if ctx.state.shows(&labels) {
+            plain.series(&labels, &exemplars, exemplar, out)?;
+        }
     }
     for family in ctx.state.metrics.latest.families(tenant) {
         plain.add(3, out, |metadata| {

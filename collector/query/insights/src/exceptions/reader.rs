@@ -171,6 +171,8 @@ impl Reader {
             example: example(),
         });
         if (trace_id.is_some(), Timestamp(time)) > tally.example.rank() {
+            let known = tally.example.stack_trace.len() + tally.example.message.len();
+            held.take(2 * (stack.len() + message.len()).saturating_sub(known) as u64)?;
             (tally.example, tally.frame) = (example(), frame.as_ref().map(Frame::owned));
         }
         held.take(2 * size_of::<Report>() as u64)?;

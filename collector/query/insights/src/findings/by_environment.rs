@@ -1,4 +1,4 @@
-//! Looks for findings in each environment apart, when a service runs in several.
+//! Looks for findings in each environment separately, when a service runs in several.
 //!
 //! Always true:
 //! - the records of one environment never change a finding of another;
@@ -7,13 +7,23 @@
 //!
 //! Start at [`findings`].
 
+use super::query_text::of_service;
 use super::{
     Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, compared_from, look,
 };
-use crate::environments::Environments;
+use crate::environments::{Environments, first_match, queries_of};
+use basics::Timestamp;
 use executor::{QueryError, QueryGuard};
-use model::{ENVIRONMENT_KEYS, Environment, SeriesOfEnvironment, SeriesSource, TimeRange};
+use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};
+use record_store::Snapshot;
+
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Precedes the environment in the id of a finding.
+const ID_MARK: &str = ":in:";
+/// Old and new instances of a service may run side by side for this long.
+const ROLLOUT: Duration = Duration::from_secs(10 * 60);
 
 /// Finds what is wrong. If the snapshots are limited to an environment, so is the result.
 ///
@@ -28,11 +38,13 @@ pub fn findings(
     let open = sources.tracked.iter().filter(|incident| incident.closed.is_none());
     let watched: BTreeSet<&Environment> = open.filter_map(|incident| incident.environment.as_ref()).collect();
     let is_split = known.are_mixed() || !watched.is_empty();
-    let wanted: BTreeSet<&Environment> = match sources.spans.environment() {
-        Some(environment) => BTreeSet::from([environment]),
-        None if is_split => known.0.keys().chain(watched).collect(),
+    let mut wanted: Vec<&Environment> = match sources.spans.environment() {
+        Some(environment) => vec![environment],
+        None if is_split => Vec::from_iter(known.0.keys().chain(watched).collect::<BTreeSet<_>>()),
         None => return look(sources, request, guard),
     };
+    // All share one deadline.
+    wanted.sort_by_key(|&one| (Some(one) != known.primary(), !Environment::is_production(&one.0)));
     let mut all = FindingsResult { compared_from: window.start, ..FindingsResult::default() };
     for environment in wanted {
         let is_primary = known.primary().is_none_or(|primary| primary == environment);
@@ -54,9 +66,10 @@ pub fn findings(
         let metrics = metrics.as_ref().map(|metrics| metrics as &dyn SeriesSource);
         let own = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, watch: sources.watch };
         let mut result = look(own, request, guard)?;
-        if *environment.0 == *Environment::NONE && !is_primary {
-            result.forget_silence_of(|service| known.of_service(service).any(|other| Some(other) == known.primary()));
+        if *environment.0 == *Environment::NONE {
+            result.end_silences(&tracked, window.end, |fault| has_moved(fault, sources, &known, window, guard));
         }
+        result.finished.extend(result.is_usable().then(|| environment.clone()));
         if is_split {
             result.mark(environment, &known.query_of(environment), &tracked);
         }
@@ -65,15 +78,45 @@ pub fn findings(
     Ok(all)
 }
 
+/// Whether a service without an environment has gone on in production, or in one where it began as it stopped here.
+fn has_moved(
+    fault: &Fault,
+    sources: FindingsSources<'_>,
+    known: &Environments,
+    window: TimeRange,
+    guard: &QueryGuard,
+) -> bool {
+    let first_in = |environment: &Environment| {
+        let of_signal = |snapshot: &Snapshot| {
+            let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
+            let filter = search_lang::parse(&of_service(&fault.service), present).ok()?;
+            first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
+        };
+        [sources.logs, sources.spans].into_iter().filter_map(of_signal).min()
+    };
+    let others = known.of_service(&fault.service).filter(|other| *other.0 != *Environment::NONE);
+    others.filter_map(|other| Some((other, first_in(other)?))).any(|(other, there)| {
+        let is_successor = |here: Timestamp| here < there && fault.since <= there.saturating_add(ROLLOUT);
+        Some(other) == known.primary() || first_in(&Environment(Environment::NONE.into())).is_some_and(is_successor)
+    })
+}
+
 impl FindingsResult {
-    /// A service that begins to state its environment has not stopped, although its records without one have.
-    fn forget_silence_of(&mut self, has_moved: impl Fn(&str) -> bool) {
+    /// A service that begins to state its environment has not stopped, although its records without one have. An incident that is
+    /// already tracked ends at `now`, and others are dropped.
+    fn end_silences(&mut self, tracked: &[TrackedIncident], now: Timestamp, has_moved: impl Fn(&Fault) -> bool) {
         let is_stop =
-            |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(&fault.service);
+            |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(fault);
         let ids: Vec<String> = self.faults.iter().filter(is_stop).map(|fault| fault.incident.clone()).collect();
-        self.incidents.retain(|incident| !ids.contains(&incident.id));
-        self.faults.retain(|fault| !ids.contains(&fault.incident));
-        self.patterns.retain(|pattern| !ids.contains(&pattern.incident));
+        let is_kept = |id: &String, until: &mut Option<Timestamp>| {
+            if ids.contains(id) {
+                until.get_or_insert(now);
+            }
+            !ids.contains(id) || tracked.iter().any(|known| known.id == *id)
+        };
+        self.incidents.retain_mut(|incident| is_kept(&incident.id, &mut incident.until));
+        self.faults.retain_mut(|fault| is_kept(&fault.incident, &mut fault.until));
+        self.patterns.retain_mut(|pattern| is_kept(&pattern.incident, &mut pattern.until));
     }
 
     /// Adds the environment to the ids and the queries. Tracked incidents keep their ids.
@@ -121,15 +164,13 @@ impl FindingsResult {
         self.patterns.sort_by_key(|pattern| place(&pattern.incident));
         self.releases.extend(other.releases);
         self.releases.sort_by_key(|release| release.time);
+        self.finished.extend(other.finished);
         self.has_more |= other.has_more;
         self.scanned += other.scanned;
         self.cut_short = self.cut_short.into_iter().chain(other.cut_short).min();
         self.work = self.work.and(other.work);
     }
 }
-
-/// Precedes the environment in the id of a finding.
-const ID_MARK: &str = ":in:";
 
 /// The id of a finding without its environment, which it gets or loses as other environments come and go.
 pub(super) fn unmarked_id(finding: &Finding) -> &str {
@@ -139,10 +180,11 @@ pub(super) fn unmarked_id(finding: &Finding) -> &str {
 /// Undoes [`FindingsResult::mark`] for a finding, whose queries may then use summaries again.
 fn remove_marks(finding: &mut Finding) {
     let Some(at) = finding.id().rfind(ID_MARK) else { return };
+    let conditions = queries_of(&Environment(finding.id()[at + ID_MARK.len()..].into()));
     finding.state().0.truncate(at);
     let unlimit = |query: &mut String| {
-        let starts = [" NOT ", " (", " "].map(|before| format!("{before}{}", ENVIRONMENT_KEYS[1]));
-        query.truncate(starts.iter().filter_map(|start| query.find(start)).min().unwrap_or(query.len()));
+        let rest = conditions.iter().find_map(|condition| query.strip_suffix(condition)?.strip_suffix(' '));
+        query.truncate(rest.map_or(query.len(), str::len));
     };
     match finding {
         Finding::Fault(fault) => fault.record_queries().for_each(unlimit),

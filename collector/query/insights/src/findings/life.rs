@@ -1,7 +1,7 @@
 //! The life of an incident: it opens when two looks in a row have seen it, and closes when all its findings have recovered.
 //!
 //! Always true:
-//! - a result that was cut short changes nothing;
+//! - a result that was cut short changes nothing in the environments that it has not finished;
 //! - trouble that comes back soon opens the same incident again, which then needs a longer calm to close.
 //!
 //! Start at [`Watcher::advance`].
@@ -20,7 +20,7 @@ use std::time::Duration;
 const RECURRENCE: Duration = Duration::from_secs(30 * 60);
 /// Closed incidents are kept this long: longer than findings look back, so that a dismissed one is not found again.
 const CLOSED_KEPT: Duration = Duration::from_secs(48 * 3_600);
-/// Most open incidents of a tenant. A further one closes the oldest.
+/// Most open incidents of a tenant. A further one closes the oldest, but not one of production for one elsewhere.
 const OPEN_MAX: usize = 100;
 /// A sender whose spans have come late must be silent this many times as long.
 const LATE_TIMES: u32 = 3;
@@ -50,13 +50,16 @@ impl Watcher {
         now: Timestamp,
     ) -> Vec<TrackedIncident> {
         let mut all = tracked.to_vec();
-        if result.cut_short.is_some_and(|reason| reason != executor::CutShort::Damaged) {
+        if !result.is_usable() && result.finished.is_empty() {
             return all;
         }
         let pending = std::mem::take(&mut self.pending);
+        let is_known = |incident: &&Incident| {
+            result.is_usable() || incident.environment.as_ref().is_some_and(|own| result.finished.contains(own))
+        };
         // An incident that is reopened must not be closed again by its earlier, ended findings.
         let (ended, ongoing): (Vec<&Incident>, Vec<&Incident>) =
-            result.incidents.iter().partition(|one| one.until.is_some());
+            result.incidents.iter().filter(is_known).partition(|one| one.until.is_some());
         for incident in ended.into_iter().chain(ongoing) {
             let mut findings = result.findings_of(incident);
             findings.retain(|one| one.id() == incident.finding || is_tracked(one));
@@ -115,7 +118,18 @@ fn may_be_late(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bo
 
 fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<Finding>, now: Timestamp) {
     if all.iter().filter(|known| known.closed.is_none()).count() >= OPEN_MAX {
-        all.iter_mut().find(|known| known.closed.is_none()).into_iter().for_each(|oldest| oldest.dismiss(now));
+        let serves_users = |environment: &Option<Environment>| {
+            environment
+                .as_ref()
+                .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
+        };
+        let open = all.iter_mut().filter(|known| known.closed.is_none());
+        match open.min_by_key(|known| serves_users(&known.environment)) {
+            Some(oldest) if serves_users(&incident.environment) || !serves_users(&oldest.environment) => {
+                oldest.dismiss(now)
+            }
+            Some(_) | None => return,
+        }
     }
     let has_come_back = |known: &TrackedIncident| {
         let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);

@@ -167,7 +167,7 @@ impl Accumulator for Reader {
         for (row, class) in rows {
             let Some(key) = key_of(trace_ids.value(row), span_ids.value(row)) else { continue };
             let statement =
-                self.catalog.number_of(&statements, row, held)?.map(|number| self.catalog.entries[number].id);
+                self.catalog.number_of(&statements, row, held, guard)?.map(|number| self.catalog.entries[number].id);
             let end = columns.batch().times()[row].saturating_add(spans.durations()[row]);
             let parent = key_of(trace_ids.value(row), parent_ids.value(row));
             self.spans.push((key, SampledSpan { parent, class, end, statement }));

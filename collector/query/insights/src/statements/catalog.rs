@@ -1,8 +1,9 @@
 //! Tells which statement a span has run, and remembers that for texts that come again.
 
-use super::normal_form::normal_form;
+use super::normal_form::{normal_form, normal_form_of_start};
 use crate::text_attributes::TextAttributes;
 use basics::TextHash;
+use executor::QueryGuard;
 use executor::scanning::{ENTRY_BYTES, Held, Stop};
 use model::{AddedAttribute, PEER_KEYS, Peer, PeerKind};
 use record_store::{AddedColumn, RecordColumns};
@@ -64,6 +65,7 @@ impl Catalog {
         columns: &StatementColumns<'_>,
         row: usize,
         held: &mut Held<'_>,
+        guard: &QueryGuard,
     ) -> Result<Option<usize>, Stop> {
         let sent = columns.attributes.texts(row).map(|text| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]);
         let Some(text_key) = sent[..TEXT_KEYS.len()].iter().position(|text| !text.is_empty()) else { return Ok(None) };
@@ -78,6 +80,7 @@ impl Catalog {
         if let Some(number) = self.by_sent.get(&*self.key) {
             return Ok(*number);
         }
+        guard.spend(8 * self.key.len())?;
         let number = self.add(sent, text_key, held)?;
         if self.remembered_bytes < REMEMBERED_BYTES_MAX {
             held.take(ENTRY_BYTES + self.key.len() as u64)?;
@@ -93,16 +96,17 @@ impl Catalog {
         if peer.as_ref().is_some_and(|peer| peer.kind == PeerKind::Cache) {
             return Ok(None);
         }
-        let (database, text) = (peer.map(|peer| peer.name).unwrap_or_default(), normal_form(sent[text_key]));
+        let is_cut = sent[text_key].len() + 4 > TEXT_BYTES_MAX;
+        let text = if is_cut { normal_form_of_start(sent[text_key]) } else { normal_form(sent[text_key]) };
+        let database = peer.map(|peer| peer.name).unwrap_or_default();
         let mut hasher = DefaultHasher::new();
         (&database, &text).hash(&mut hasher);
         let (id, next) = (hasher.finish(), self.entries.len());
         let number = *self.by_id.entry(id).or_insert(next);
         if number == next {
             held.take(8 * ENTRY_BYTES + 3 * self.key.len() as u64)?;
-            let is_varied = sent[text_key].len() + 4 > TEXT_BYTES_MAX;
             let (text, sent) = (text.into(), sent.map(Box::from));
-            self.entries.push(Entry { id, database, text, sent, is_varied, uses_key: [false; 2] });
+            self.entries.push(Entry { id, database, text, sent, is_varied: is_cut, uses_key: [false; 2] });
         }
         let entry = &mut self.entries[number];
         entry.is_varied |= entry.sent_text() != sent[text_key];

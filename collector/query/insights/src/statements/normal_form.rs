@@ -12,6 +12,8 @@ const PATTERN_BYTES_MAX: usize = 4_000;
 const VALUE: &str = r#"(?:(?:[A-Za-z]?'(?:[^'\\]|\\.)*')+|"[^"]*"|%\([0-9A-Z_a-z]+\)s|[-+.0-9A-Z_a-z$:%@?]+)"#;
 const COMMENTS: &str = r"(?:[ \t\r\n;]|\/\*.*?\*\/|--[^\n]*)*";
 const SPACE: &str = r"[ \t\r\n]";
+/// Ends the normal form of a statement that goes on.
+const CUT: &str = " …";
 
 /// The statement without comments, with single spaces, with `?` for each value, and with `(?)` for each list of values.
 pub(super) fn normal_form(statement: &str) -> String {
@@ -43,6 +45,17 @@ pub(super) fn normal_form(statement: &str) -> String {
     out
 }
 
+/// The normal form of the beginning of a statement. It does not depend on where in a list the statement was cut.
+pub(super) fn normal_form_of_start(start: &str) -> String {
+    let mut out = normal_form(start.rfind([',', ' ']).map_or(start, |end| &start[..end]));
+    out.truncate(out.trim_end_matches(['?', ',', ' ']).len());
+    if let Some((_, close)) = [('(', ')'), ('[', ']')].into_iter().find(|(open, _)| out.ends_with(*open)) {
+        out.extend(['?', close]);
+        join_list(&mut out, close);
+    }
+    out + CUT
+}
+
 /// The length of the space or the comment at the start.
 fn space_length(text: &str) -> Option<usize> {
     let until = |end: &str| text[2..].find(end).map_or(text.len(), |at| 2 + at + end.len());
@@ -57,7 +70,7 @@ fn space_length(text: &str) -> Option<usize> {
 /// The length of the literal or the placeholder at the start.
 fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
     let is_operand = before.ends_with(['=', '<', '>', '(', '[', ',', ':']);
-    let word = &text[..word_length(text)];
+    let word = || &text[..word_length(text)];
     let follows = |keyword: &str| {
         before.get(before.len().saturating_sub(keyword.len())..).is_some_and(|end| end.eq_ignore_ascii_case(keyword))
     };
@@ -66,7 +79,7 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
         [b'N' | b'E' | b'X' | b'B' | b'x' | b'b', b'\'', ..] => Some(1 + quoted_length(&text[1..], '\'')),
         // Each savepoint has a new name.
         [first, ..] if follows("SAVEPOINT") => {
-            Some(if *first == b'"' { quoted_length(text, '"') } else { word.len() }).filter(|length| *length > 0)
+            Some(if *first == b'"' { quoted_length(text, '"') } else { word().len() }).filter(|length| *length > 0)
         }
         [b'"', ..] if is_json => {
             Some(quoted_length(text, '"')).filter(|length| !text[*length..].trim_start().starts_with(':'))
@@ -75,7 +88,9 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
         [b'-' | b'+' | b'.', b'0'..=b'9', ..] if is_operand => Some(1 + number_length(&text[1..])),
         [b'?', ..] | [b'$', b'0'..=b'9', ..] => Some(1 + text[1..].bytes().take_while(u8::is_ascii_digit).count()),
         [b'%', b's', ..] => Some(2),
-        [b'%', b'(', ..] => text.find(")s").filter(|end| word_length(&text[2..]) == end - 2).map(|end| end + 2),
+        [b'%', b'(', ..] => {
+            Some(2 + word_length(&text[2..])).filter(|end| text[*end..].starts_with(")s")).map(|end| end + 2)
+        }
         [b'$', ..] if !is_json => {
             let tag = &text[..text[1..].find('$').filter(|end| word_length(&text[1..]) > *end)? + 2];
             Some(text[tag.len()..].find(tag).map_or(text.len(), |end| end + 2 * tag.len()))
@@ -83,8 +98,10 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
         [b':' | b'@', next, ..] if !is_json && next.is_ascii_alphanumeric() && !before.ends_with('@') => {
             Some(1 + word_length(&text[1..]))
         }
-        _ => (is_operand && ["true", "false", "null"].iter().any(|value| word.eq_ignore_ascii_case(value)))
-            .then_some(word.len()),
+        _ if is_operand => {
+            ["true", "false", "null"].iter().find(|value| word().eq_ignore_ascii_case(value)).map(|value| value.len())
+        }
+        _ => None,
     }
 }
 
@@ -134,7 +151,7 @@ fn join_list(out: &mut String, close: char) {
 pub(super) fn pattern(normal: &str) -> String {
     let (mut pattern, mut rest, mut values) = (format!("(?s)^{COMMENTS}"), normal, 0);
     while let Some(first) = rest.chars().next() {
-        if values >= PATTERN_VALUES_MAX || pattern.len() > PATTERN_BYTES_MAX {
+        if values >= PATTERN_VALUES_MAX || pattern.len() > PATTERN_BYTES_MAX || rest == CUT {
             return pattern;
         }
         let is_list = rest.starts_with("(?)") || rest.starts_with("[?]");

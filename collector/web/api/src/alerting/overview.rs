@@ -9,6 +9,7 @@ use alerts::{
     StoredRecords, millis, signal_named,
 };
 use api_core::access::Access;
+use api_core::limits::SINCE_DEFAULT;
 use api_core::params::{Params, given, parse_range};
 use api_core::query::{QueryContext, add_query};
 use api_core::response::BufferedResponse;
@@ -17,7 +18,7 @@ use api_types::alerting::{Alerting, AlertingCounts, RuleOrigin, SearchCurve, Sea
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, TenantName};
-use model::{ENVIRONMENT_LABELS, Environment, LabelSet};
+use model::{Environment, LabelSet, TimeRange};
 use rules::{Alert, AlertState, GroupView, RuleKind, RuleQuery, RuleView, Search, Template};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -152,6 +153,12 @@ fn answer(
         group.file == SAVED_RULES_FILE && !saved.iter().flat_map(|all| all.iter()).any(|one| one.name() == group.name)
     };
     let groups: Vec<_> = groups.into_iter().filter(|group| !is_removed(group)).collect();
+    // Scrapers and rules set the label `environment` too, and may call production `prod`. That must not hide its alerts.
+    let others: Vec<Environment> = state.environment.as_ref().map_or_else(Vec::new, |own| {
+        let range = TimeRange { start: state.clock.now().saturating_sub(SINCE_DEFAULT), end: state.clock.now() };
+        let known = insights::Environments::of(state.snapshots(ctx.tenant).each_ref(), range, ctx.guard);
+        known.0.into_keys().filter(|other| other != own).collect()
+    });
     let (mut found, mut rules) = (Vec::new(), Vec::new());
     let all = groups.iter().flat_map(|group| group.rules.iter().map(move |view| (&**group, view)));
     for (id, (group, view)) in all.enumerate() {
@@ -162,10 +169,8 @@ fn answer(
         for alert in &view.alerts {
             let labels = book.sent_labels(tenant, &alert.labels);
             let is_open = !params.open.is_empty() && params.open == id_of(&labels);
-            let is_elsewhere = state.environment.as_ref().is_some_and(|Environment(own)| {
-                let mut named = ENVIRONMENT_LABELS.into_iter().chain(["environment"]).map(|label| labels.get(label));
-                named.any(|name| !name.is_empty() && *name != **own)
-            });
+            let is_elsewhere =
+                !state.shows(&labels) || others.iter().any(|other| *other.0 == *labels.get("environment"));
             if is_open
                 || !is_elsewhere
                     && is_meant(

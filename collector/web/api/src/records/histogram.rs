@@ -65,7 +65,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn histogram(ctx: &QueryContext<'_>, params: HistogramParams) -> Result<BufferedResponse, ApiError> {
-    let (state, guard) = (&ctx.state, ctx.guard);
+    let guard = ctx.guard;
     let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, BUCKETS_MAX)?,
@@ -73,7 +73,7 @@ fn histogram(ctx: &QueryContext<'_>, params: HistogramParams) -> Result<Buffered
     };
     let request = HistogramRequest { filter, range, bucket: TimeStep { width: interval, zone: present.zone } };
     let response = match ctx.tenant {
-        Some(tenant) => executor::histogram(&state.store.snapshot(tenant), &request, guard)?,
+        Some(_) => executor::histogram(&ctx.snapshot(), &request, guard)?,
         None => HistogramResult::without_records(&request, guard)?,
     };
     ctx.json(&Histogram {

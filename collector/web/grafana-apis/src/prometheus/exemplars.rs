@@ -57,6 +57,7 @@ fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse,
         }
         Ok(())
     })?;
+    found.retain(|labels, _| ctx.state.shows(labels));
     let warning = keep_largest(&mut found, EXEMPLARS_MAX).then(|| {
         format!("there are more than {EXEMPLARS_MAX} exemplars, so only the largest in each interval are shown")
     });

@@ -41,6 +41,7 @@ pub(crate) async fn series(
         for selection in &selections {
             found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
         }
+        found.retain(|labels| ctx.state.shows(labels));
         response::list(ctx, found.iter().map(|labels| labels_of(labels.iter())), limit)
     };
     run_query(&state, &access, "series", params, work).await

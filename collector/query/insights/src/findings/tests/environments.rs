@@ -56,8 +56,66 @@ fn an_incident_in_staging_opens_stays_out_of_production_and_closes() {
 
 #[test]
 fn a_service_that_begins_to_state_its_environment_has_not_stopped() {
-    Scene::of(ENDS, |second| vec![of(if second < BEGINS { "" } else { "prod" }, request("api", "GET /", 9))])
-        .check_calm();
+    for name in ["prod", "staging"] {
+        Scene::of(ENDS, |second| vec![of(if second < BEGINS { "" } else { name }, request("api", "GET /", 9))])
+            .check_calm();
+    }
+}
+
+#[test]
+fn a_service_without_an_environment_is_missed_although_it_runs_in_staging() {
+    let scene = Scene::of(ENDS, |second| {
+        let own = (second < BEGINS).then(|| request("api", "GET /", 9));
+        of_trace(2, [of("staging", request("api", "GET /", 9))])
+            .chain(of_trace(3, [request("web", "GET /", 9)]))
+            .chain(own)
+            .collect()
+    });
+    assert!(scene.look().faults.iter().any(|fault| fault.kind == FaultKind::Silence), "{:#?}", scene.look());
+}
+
+#[test]
+fn a_silence_closes_when_its_service_comes_back_in_production() {
+    let scene = Scene::of(ENDS + 300, |second| {
+        let own = (!(BEGINS..ENDS).contains(&second))
+            .then(|| of(if second < ENDS { "" } else { "prod" }, request("api", "GET /", 9)));
+        let web = |trace, name| of_trace(trace, [of(name, request("web", "GET /", 9))]);
+        web(2, "prod").chain(web(3, "staging")).chain(web(4, "")).chain(own).collect()
+    });
+    let (mut watcher, mut tracked) = (Watcher::default(), Vec::new());
+    for second in [ENDS - 60, ENDS - 30, ENDS + 120] {
+        let seen = scene.look_at(second, &tracked, Some(Watch { is_live: true }));
+        tracked = watcher.advance(&tracked, &seen, scene.time(second));
+    }
+    assert!(matches!(&tracked[..], [one] if one.closed.is_some()), "{tracked:#?}");
+}
+
+#[test]
+fn an_incident_opens_although_another_environment_is_cut_short() {
+    let (scene, watch) = (fleet("production", ENDS, ENDS), Some(Watch { is_live: true }));
+    for (finished, opened) in [("staging", 1), ("production", 0)] {
+        let (mut watcher, mut tracked) = (Watcher::default(), Vec::new());
+        for second in [BEGINS + 30, BEGINS + 45] {
+            let mut seen = scene.look_at(second, &tracked, watch);
+            assert_eq!(seen.finished, ["production", "staging"].map(named));
+            (seen.cut_short, seen.finished) = (Some(executor::CutShort::Deadline), vec![named(finished)]);
+            tracked = watcher.advance(&tracked, &seen, scene.time(second));
+        }
+        assert_eq!(tracked.len(), opened);
+    }
+}
+
+#[test]
+fn rates_count_only_the_time_in_which_their_environment_has_data() {
+    let scene = Scene::of(ENDS, |second| {
+        let young = (second >= BEGINS).then(|| of("prod", request("api", "GET /", 9)));
+        of_trace(2, [of("staging", request("api", "GET /", 9))]).chain(young).collect()
+    });
+    let range = TimeRange { start: scene.time(60), end: scene.time(ENDS) };
+    let start =
+        |name| crate::time_with_data(&scene.spans.in_environment(Some(&named(name))), range, &unlimited_guard()).start;
+    assert_eq!(start("staging"), range.start);
+    assert!((scene.time(BEGINS - 10)..=scene.time(BEGINS)).contains(&start("prod")));
 }
 
 /// The figures that pages show about some snapshots.

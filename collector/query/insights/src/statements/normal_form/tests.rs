@@ -31,6 +31,15 @@ fn lists_of_any_length_are_equal() {
 }
 
 #[test]
+fn a_long_list_has_one_form_wherever_it_is_cut() {
+    let statement = format!("INSERT INTO a VALUES {}", ["(1, 'x y', NULL)"; 9].join(", "));
+    for end in 50..100 {
+        assert_eq!(normal_form_of_start(&statement[..end]), "INSERT INTO a VALUES (?) …", "{end}");
+    }
+    assert!(!pattern("INSERT INTO a VALUES (?) …").ends_with('$'));
+}
+
+#[test]
 fn comments_spaces_and_names_of_savepoints_do_not_count() {
     check("/* app */ SELECT\n\t1 -- why\n/*traceparent='00-1'*/;", "SELECT ?");
     check(r#"RELEASE SAVEPOINT "s1402_x7""#, "RELEASE SAVEPOINT ?");

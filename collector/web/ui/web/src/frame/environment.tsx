@@ -2,6 +2,7 @@
 //
 // Always true: while the address names no environment, requests wait until it is known whether the range mixes several.
 // If it does, the primary one is selected first, so that figures of staging never appear as those of production.
+// If the server cannot tell, they go out for all environments, and it is asked again until it can.
 import { effect, signal, untracked } from '@preact/signals';
 import { ALL_ENVIRONMENTS, environment, environmentParam, get, holdRequests, UNLIMITED } from '../api/client';
 import type { Schemas } from '../api/client';
@@ -20,6 +21,7 @@ const NONE = 'none';
 /** A response also holds for a range that ends this much later, so that most navigation need not wait for another. */
 const FRESH_MS = 10_000;
 const TIMEOUT_MS = 10_000;
+const RETRY_MS = 5_000;
 
 const known = signal<Schemas['Environments'] | undefined>(undefined);
 
@@ -48,7 +50,7 @@ export function followEnvironments(): void {
       .catch(() => undefined);
     if (requested !== within) return;
     if (response) known.value = response;
-    else requested = undefined;
+    else setTimeout(() => requested === within && void load(within), RETRY_MS);
   };
   effect(() => {
     const within = range();
