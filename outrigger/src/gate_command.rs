@@ -70,6 +70,7 @@ fn duration(text: &str) -> Result<ConfigDuration, String> {
 /// `outrigger gate`
 pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
+    crate::traces_command::check_environment(&connection, &[]).await;
     let (response, json) = watch(&args, &connection).await?;
     let report = Report::of_gate(&response, &connection);
     print(&json, false, |json| if args.json { report::json(json) } else { report.shown(args.format) })?;

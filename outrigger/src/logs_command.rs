@@ -93,6 +93,7 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     refuse_no_records(&args)?;
     let limit = args.limit.unwrap_or(LIMIT_DEFAULT);
     let connection = args.connection.resolve();
+    crate::traces_command::check_environment(&connection, &[]).await;
     let client = ApiClient::new(&connection)?;
     let mut out = Printer { view: view_for(&args), as_json: args.json };
     let mut page = fetch(&client, &args, limit).await?;

@@ -71,7 +71,9 @@ fn zone(text: &str) -> Result<Zone, &'static str> {
 }
 
 /// `outrigger send`
-pub(crate) async fn run(args: SendArgs) -> Result<(), Failure> {
+pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
+    args.attributes
+        .extend(args.connection.environment.take().map(|name| ("deployment.environment.name".to_owned(), name)));
     let local = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name));
     let zone = args.timezone.or_else(local).unwrap_or(Zone::Utc);
     let source = |path: &PathBuf| Source::new(path, args.service.as_deref(), &args.attributes, zone);

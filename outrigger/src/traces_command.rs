@@ -26,6 +26,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal};
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Find traces by any of their spans: 'service:cart duration>250ms status:error'.
 #[derive(Debug, clap::Args)]
@@ -244,9 +245,29 @@ pub(crate) async fn get(
     parameters: &[(&str, String)],
     query: &str,
 ) -> Result<Value, Failure> {
-    let parameters: Vec<String> = parameters.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    let query_string = if parameters.is_empty() { String::new() } else { format!("?{}", parameters.join("&")) };
-    ApiClient::of(connection, &format!("{path}{query_string}"))?.get(query).await
+    check_environment(connection, parameters).await;
+    ApiClient::of(connection, &with_parameters(path, parameters.iter()))?.get(query).await
+}
+
+fn with_parameters<'a>(path: &str, parameters: impl Iterator<Item = &'a (&'a str, String)>) -> String {
+    let parameters: Vec<String> = parameters.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    if parameters.is_empty() { path.to_owned() } else { format!("{path}?{}", parameters.join("&")) }
+}
+
+/// Says once if the selected environment has sent nothing in the time range of `parameters`: a misspelt one would look healthy.
+pub(crate) async fn check_environment(connection: &Connection, parameters: &[(&str, String)]) {
+    static IS_CHECKED: AtomicBool = AtomicBool::new(false);
+    let Some(own) = connection.environment.as_deref().filter(|_| !IS_CHECKED.swap(true, Ordering::Relaxed)) else {
+        return;
+    };
+    let times = parameters.iter().filter(|(name, _)| ["since", "start", "end", "tz"].contains(name));
+    // The command's own request reports what is wrong with the connection.
+    let Ok(client) = ApiClient::of(connection, &with_parameters("/api/v1/environments", times)) else { return };
+    let Ok(known) = client.get("").await else { return };
+    let names: Vec<&str> = list(&known, "environments").iter().filter_map(|one| one["name"].as_str()).collect();
+    if !names.is_empty() && !names.contains(&own) {
+        note(&escaped(&format!("environment {own} has no recent logs or spans; these have: {}", names.join(", "))));
+    }
 }
 
 pub(crate) fn print(response: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {

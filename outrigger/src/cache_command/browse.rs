@@ -111,6 +111,9 @@ pub(super) async fn show(args: KeyArgs) -> Result<(), Failure> {
         ["size".to_owned(), size_of(&summary)],
         ["expires in".to_owned(), ttl_of(&summary)],
     ];
+    if let Some((rows, all)) = entries.as_ref().zip(summary.elements).filter(|(rows, all)| (rows.len() as u64) < *all) {
+        note(&format!("showing {} of {all} elements", rows.len()));
+    }
     let content =
         value.map(|value| escaped(&value) + "\n").or_else(|| entries.map(|rows| Table::new(rows).to_string()));
     crate::print(&format!("{}\n{}", Table::new(facts), content.unwrap_or_default()))

@@ -8,10 +8,14 @@ use serde_json::Value;
 /// Gauges with these words in their names are averaged, since their sum means nothing.
 const AVERAGED: [&str; 7] = ["_ratio", "_percent", "utilization", "_celsius", "_age_", "_timestamp_", "_time_seconds"];
 
-/// Parses `LABEL=VALUE` or `LABEL!=VALUE` into a matcher.
+/// Parses a matcher of PromQL whose value need not be quoted.
 pub(super) fn matcher(text: &str) -> Result<String, String> {
-    let (label, value) = text.split_once('=').ok_or("expected LABEL=VALUE or LABEL!=VALUE, such as job=shop")?;
-    let (label, operator) = label.strip_suffix('!').map_or((label, "="), |label| (label, "!="));
+    let (label, rest) = text.split_at(text.find(['=', '!']).unwrap_or(text.len()));
+    let (operator, value) = ["=~", "!~", "!=", "="]
+        .into_iter()
+        .find_map(|operator| Some((operator, rest.strip_prefix(operator)?)))
+        .ok_or("expected LABEL=VALUE or LABEL!=VALUE, such as job=shop")?;
+    let value = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(value);
     Ok(format!("{label}{operator}{}", Value::from(value)))
 }
 
@@ -40,7 +44,7 @@ fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String
         "histogram" => format!("histogram_quantile(0.95, {})", rate("_bucket", &[by, &["le".to_owned()]].concat())),
         "summary" => format!("{} / {}", rate("_sum", by), rate("_count", by)),
         "counter" => rate("", by),
-        _ if kind != "gauge" && ["_total", "_count", "_sum"].iter().any(|suffix| name.ends_with(suffix)) => {
+        _ if kind != "gauge" && ["_total", "_count", "_sum", "_bucket"].iter().any(|suffix| name.ends_with(suffix)) => {
             rate("", by)
         }
         _ if by.is_empty() => format!("{name}{filter}"),

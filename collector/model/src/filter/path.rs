@@ -37,6 +37,9 @@ pub fn values_at<'v>(value: &'v Value, path: &str) -> Vec<&'v Value> {
 
 /// What a path names within the maps and lists of attributes that have no key like it.
 pub fn in_entries<'v>(entries: &'v Attributes, path: &str) -> Vec<&'v Value> {
+    if !entries.iter().any(|(_, value)| matches!(value, Value::Map(_) | Value::Array(_))) {
+        return Vec::new();
+    }
     let entry = |wanted: &str| entries.iter().find(|(key, _)| **key == *wanted).map(|(_, value)| value);
     let named = halves(path).filter_map(|(first, second)| Some(values_at(entry(first)?, second)));
     named.into_iter().find(|values| !values.is_empty()).unwrap_or_default()

@@ -6,7 +6,7 @@ use crate::findings::query_text::equals;
 use crate::findings::{newest, oldest};
 use basics::Timestamp;
 use executor::{HistogramRequest, QueryGuard, SearchRequest};
-use model::{ENVIRONMENT_KEYS, Environment, Filter, TimeRange, TimeStep, UNNAMED_SERVICE};
+use model::{ENVIRONMENT_KEYS, Environment, Filter, Signal, TimeRange, TimeStep, UNNAMED_SERVICE};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,12 +26,23 @@ pub struct Environments(pub BTreeMap<Environment, EnvironmentSenders>);
 pub struct EnvironmentSenders {
     /// The names of its services, apart from those that only proxies without an environment report.
     pub services: BTreeSet<Box<str>>,
+    /// Those that send log records, and those that send spans.
+    by_signal: [BTreeSet<Box<str>>; 2],
     /// Which of [`ENVIRONMENT_KEYS`] they use.
     uses_key: [bool; 2],
 }
 
+impl EnvironmentSenders {
+    fn signals_of(&self, service: &str) -> [bool; 2] {
+        self.by_signal.each_ref().map(|services| services.contains(service))
+    }
+}
+
 impl Environments {
     /// Those of the parts and batches that overlap a range, so also some that have sent only shortly before or after it.
+    ///
+    /// The log file of a service often lacks the environment that its spans have, or the reverse. That is one deployment, so the
+    /// service is not counted among those without an environment.
     pub fn of(snapshots: [&Snapshot; 2], range: TimeRange, guard: &QueryGuard) -> Environments {
         let mut all: Vec<(Box<str>, EnvironmentSenders)> = Vec::new();
         for snapshot in snapshots {
@@ -46,11 +57,32 @@ impl Environments {
                 if let Some(key) = ENVIRONMENT_KEYS.iter().position(|key| stream.resource_text(key).is_some()) {
                     senders.uses_key[key] = true;
                 }
-                if !senders.services.contains(service) && (stream.proxy().is_none() || name != Environment::NONE) {
-                    senders.services.insert(service.into());
+                let services = &mut senders.by_signal[usize::from(snapshot.signal() == Signal::Spans)];
+                if !services.contains(service) && (stream.proxy().is_none() || name != Environment::NONE) {
+                    services.insert(service.into());
                 }
             });
         }
+        let is_same_deployment = |service: &str, unlabelled: &EnvironmentSenders| {
+            let mut others = all
+                .iter()
+                .filter(|(name, senders)| **name != *Environment::NONE && senders.signals_of(service) != [false; 2])
+                .peekable();
+            others.peek().is_some()
+                && others.all(|(name, senders)| {
+                    let [both_log, both_trace] =
+                        [0, 1].map(|at| senders.signals_of(service)[at] && unlabelled.signals_of(service)[at]);
+                    !both_trace && (!both_log || Environment::is_production(name))
+                })
+        };
+        let services_of = |(name, senders): &(Box<str>, EnvironmentSenders)| {
+            let own = senders.by_signal.iter().flatten();
+            own.filter(|service| **name != *Environment::NONE || !is_same_deployment(service, senders))
+                .cloned()
+                .collect()
+        };
+        let services: Vec<BTreeSet<Box<str>>> = all.iter().map(services_of).collect();
+        all.iter_mut().zip(services).for_each(|((_, senders), services)| senders.services = services);
         Environments(all.into_iter().map(|(name, senders)| (Environment(name), senders)).collect())
     }
 

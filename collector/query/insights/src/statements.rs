@@ -175,7 +175,9 @@ fn statement_of(
     let mut services: Vec<(Box<str>, u64)> =
         by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
-    let of_key = |key: &str| match entry.is_varied || entry.sent_text().len() > EXACT_BYTES_MAX {
+    // A quoted value of the search language cannot hold a line break.
+    let is_awkward = entry.sent_text().len() > EXACT_BYTES_MAX || entry.sent_text().contains(char::is_control);
+    let of_key = |key: &str| match entry.is_varied || is_awkward {
         true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
         false => equals(key, entry.sent_text()),
     };

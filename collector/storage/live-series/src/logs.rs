@@ -1,11 +1,11 @@
-//! Counts log records by service and level. The records of a request are added up first, so most cost one addition.
+//! Counts log records by service, environment and level. The records of a request are added up first, so most cost one addition.
 
 use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
 use crate::labels::cut;
 use crate::limits::LABEL_BYTES_MAX;
 use crate::table::{FamilyKind, Table};
 use basics::Timestamp;
-use model::{DecodedRecords, Level, Severity, UNNAMED_SERVICE};
+use model::{DecodedRecords, ENVIRONMENT_LABELS, Environment, Level, Severity, UNNAMED_SERVICE};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 const RECORDS: CountedMetric = ("log_records_total", FamilyKind::Counter, "Log records by service and level.");
@@ -32,6 +32,11 @@ impl Table {
             .iter()
             .map(|stream| cut(stream.service().unwrap_or(UNNAMED_SERVICE), LABEL_BYTES_MAX))
             .collect();
+        let environments = batch.streams.iter().map(|stream| match stream.environment() {
+            Environment::NONE => "",
+            name => cut(name, LABEL_BYTES_MAX),
+        });
+        let senders: Vec<(&str, &str)> = services.iter().copied().zip(environments).collect();
         let hashes =
             services.iter().map(|service| (xxh3_64_with_seed(service.as_bytes(), !self.seed), *service)).collect();
         let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
@@ -48,14 +53,14 @@ impl Table {
             match &mut run.pending {
                 Some((known, count)) if *known == timing => *count += 1,
                 Some(_) | None => {
-                    self.count_run(run, services[stream], level, received, history);
+                    self.count_run(run, senders[stream], level, received, history);
                     run.pending = Some((timing, 1));
                 }
             }
         }
-        for (service, runs) in services.into_iter().zip(&mut runs) {
+        for (sender, runs) in senders.into_iter().zip(&mut runs) {
             for (number, run) in runs.iter_mut().enumerate() {
-                self.count_run(run, service, Level::ALL.get(number).copied(), received, history);
+                self.count_run(run, sender, Level::ALL.get(number).copied(), received, history);
             }
         }
         self.flush_late(history);
@@ -64,14 +69,16 @@ impl Table {
     fn count_run(
         &mut self,
         run: &mut Run,
-        service: &str,
+        (service, environment): (&str, &str),
         level: Option<Level>,
         received: Timestamp,
         history: WithHistory<'_>,
     ) {
         let Some((timing, count)) = run.pending.take() else { return };
         let mut series = |service: &str, tier: Tier| {
-            let labels = [("level", level.map_or("", Level::name)), ("service", service)];
+            let environment = if tier == Tier::Rest { "" } else { environment };
+            let labels =
+                [(ENVIRONMENT_LABELS[0], environment), ("level", level.map_or("", Level::name)), ("service", service)];
             (self.counted_series([RECORDS], &labels, tier, received).map(|[place]| place), tier)
         };
         let (place, tier) = *run.place.get_or_insert_with(|| match series(service, Tier::Named) {

@@ -5,6 +5,10 @@
 //!
 //! Start at [`innermost`].
 
+use basics::TextHash;
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
 /// Parts of the paths of installed libraries and of runtimes.
 const LIBRARY_PATHS: [&str; 21] = [
     "site-packages",
@@ -37,6 +41,8 @@ const LIBRARY_PACKAGES: &str = "java. javax. jakarta. jdk. sun. com.sun. kotlin.
     io.ktor. io.lettuce. io.reactivex. io.smallrye. io.r2dbc. io.github.resilience4j. com.fasterxml. com.zaxxer. com.mysql. \
     com.microsoft.sqlserver. com.mongodb. com.rabbitmq. com.amazonaws. software.amazon. com.google.common. com.google.gson. \
     com.google.protobuf. com.netflix.hystrix. System. Microsoft. Npgsql. Newtonsoft. StackExchange. Polly. Grpc. Dapper.";
+/// Most parts of one of these.
+const PACKAGE_PARTS_MAX: usize = 3;
 /// The first parts of the paths of Go's own packages, as far as they appear in stack traces.
 const GO_PACKAGES: &str = "runtime internal net reflect sync syscall os io bufio context crypto database encoding strconv strings \
     bytes sort slices maps regexp time testing text html log fmt math";
@@ -86,6 +92,9 @@ pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
         }
         is_suppressed |= line.starts_with("Suppressed: ");
         let of_python = python(line);
+        if own.is_some() && !is_replaced && of_python.is_none() {
+            continue;
+        }
         let found = of_python.or_else(|| rust(line, previous)).or_else(|| at(line)).or_else(|| go(whole, previous));
         let Some(place) = found.or_else(|| ruby(line)).filter(|_| !is_suppressed) else { continue };
         let (function, file, line) = place;
@@ -111,11 +120,12 @@ fn python(line: &str) -> Option<Place<'_>> {
 
 /// `thread 'main' panicked at src/main.rs:4:5:`, or `at ./src/main.rs:4:5` below `2: shop::pay`.
 fn rust<'a>(line: &'a str, previous: &'a str) -> Option<Place<'a>> {
-    if let Some((_, location)) = line.split_once(" panicked at ").filter(|_| line.starts_with("thread ")) {
+    if let Some((_, location)) = line.strip_prefix("thread ").and_then(|rest| rest.split_once(" panicked at ")) {
         let (file, number) = file_and_line(location.trim_end_matches(':'));
         return number.map(|_| ("", file, number));
     }
-    let (number, function) = previous.trim_start().split_once(": ")?;
+    let (number, function) =
+        Some(previous.trim_start()).filter(|text| text.starts_with(char::is_numeric))?.split_once(": ")?;
     let (file, line) = file_and_line(line.strip_prefix("at ").filter(|_| number.parse::<u32>().is_ok())?);
     // A full backtrace has the address before the function, and a hash after it.
     let function = function.rsplit(" - ").next().unwrap_or(function);
@@ -187,11 +197,18 @@ fn is_library(function: &str, file: &str) -> bool {
     // Generated classes have a number in their names, and no source.
     let is_generated =
         file.is_empty() && (function.contains("$$") || function.contains("$Proxy") || !function.contains('.'));
+    let is_path = file.bytes().any(|byte| matches!(byte, b'/' | b'\\' | b':' | b'<' | b'@'));
     is_generated
         || (file.starts_with('<') && file.ends_with('>') && file != "<stdin>")
         || file.starts_with("library/")
-        || LIBRARY_PATHS.iter().any(|part| file.contains(part))
-        || (!file.ends_with(".go") && LIBRARY_PACKAGES.split_whitespace().any(|package| function.starts_with(package)))
+        || (is_path && LIBRARY_PATHS.iter().any(|part| file.contains(part)))
+        || (!file.ends_with(".go") && is_library_package(function))
+}
+
+fn is_library_package(function: &str) -> bool {
+    static PACKAGES: LazyLock<HashSet<&str, TextHash>> =
+        LazyLock::new(|| LIBRARY_PACKAGES.split_whitespace().collect());
+    function.match_indices('.').take(PACKAGE_PARTS_MAX).any(|(dot, _)| PACKAGES.contains(&function[..=dot]))
 }
 
 #[cfg(test)]

@@ -7,8 +7,9 @@ use executor::QueryGuard;
 use executor::scanning::{ENTRY_BYTES, Held, Stop};
 use model::{AddedAttribute, PEER_KEYS, Peer, PeerKind};
 use record_store::{AddedColumn, RecordColumns};
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 
 /// The attributes with a statement: the current one and the former one.
 pub(super) const TEXT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
@@ -18,6 +19,8 @@ const KEYS: [&str; 6] = [TEXT_KEYS[0], TEXT_KEYS[1], PEER_KEYS[0], PEER_KEYS[1],
 const TEXT_BYTES_MAX: usize = 8 * 1_024;
 /// The texts that are remembered. Those with values in them may be countless.
 const REMEMBERED_BYTES_MAX: usize = 1 << 20;
+/// The latest databases whose names are remembered.
+const DATABASES_REMEMBERED: usize = 8;
 
 /// A statement in its normal form, at one database.
 #[derive(Debug, Clone)]
@@ -34,6 +37,9 @@ pub(super) struct Entry {
     pub(super) uses_key: [bool; 2],
 }
 
+/// The attributes that name a database, and its name; `None` for a cache.
+type KnownDatabase = (Vec<Box<str>>, Option<Arc<str>>);
+
 /// The statements that one worker has seen, by number.
 #[derive(Default)]
 pub(super) struct Catalog {
@@ -42,6 +48,7 @@ pub(super) struct Catalog {
     /// `None` for the command of a cache.
     by_sent: HashMap<Box<[u8]>, Option<usize>, TextHash>,
     remembered_bytes: usize,
+    databases: VecDeque<KnownDatabase>,
     key: Vec<u8>,
 }
 
@@ -91,14 +98,9 @@ impl Catalog {
     }
 
     fn add(&mut self, sent: [&str; KEYS.len()], text_key: usize, held: &mut Held<'_>) -> Result<Option<usize>, Stop> {
-        let value_of = |number: usize| sent.get(TEXT_KEYS.len() + number).filter(|text| !text.is_empty());
-        let peer = Peer::named_by(&mut std::array::from_fn(|number| value_of(number).map(|text| Box::from(*text))));
-        if peer.as_ref().is_some_and(|peer| peer.kind == PeerKind::Cache) {
-            return Ok(None);
-        }
+        let Some(database) = self.database_of(&sent[TEXT_KEYS.len()..]) else { return Ok(None) };
         let is_cut = sent[text_key].len() + 4 > TEXT_BYTES_MAX;
         let text = if is_cut { normal_form_of_start(sent[text_key]) } else { normal_form(sent[text_key]) };
-        let database = peer.map(|peer| peer.name).unwrap_or_default();
         let mut hasher = DefaultHasher::new();
         (&database, &text).hash(&mut hasher);
         let (id, next) = (hasher.finish(), self.entries.len());
@@ -106,12 +108,35 @@ impl Catalog {
         if number == next {
             held.take(8 * ENTRY_BYTES + 3 * self.key.len() as u64)?;
             let (text, sent) = (text.into(), sent.map(Box::from));
-            self.entries.push(Entry { id, database, text, sent, is_varied: is_cut, uses_key: [false; 2] });
+            self.entries.push(Entry {
+                id,
+                database: Box::from(&*database),
+                text,
+                sent,
+                is_varied: is_cut,
+                uses_key: [false; 2],
+            });
         }
         let entry = &mut self.entries[number];
         entry.is_varied |= entry.sent_text() != sent[text_key];
         entry.uses_key[text_key] = true;
         Ok(Some(number))
+    }
+
+    /// `None` for a cache.
+    fn database_of(&mut self, sent: &[&str]) -> Option<Arc<str>> {
+        let is_same = |(known, _): &&KnownDatabase| known.iter().map(|text| &**text).eq(sent.iter().copied());
+        if let Some((_, database)) = self.databases.iter().find(is_same) {
+            return database.clone();
+        }
+        let value_of = |number: usize| sent.get(number).filter(|text| !text.is_empty()).map(|text| Box::from(*text));
+        let database = match Peer::named_by(&mut std::array::from_fn(value_of)) {
+            Some(peer) => (peer.kind != PeerKind::Cache).then(|| peer.name.into()),
+            None => Some(Arc::default()),
+        };
+        self.databases.truncate(DATABASES_REMEMBERED - 1);
+        self.databases.push_front((sent.iter().map(|text| Box::from(*text)).collect(), database.clone()));
+        database
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) fn normal_form(statement: &str) -> String {
     let is_json = statement.trim_start().starts_with('{');
     let (mut out, mut rest) = (String::with_capacity(statement.len()), statement);
     while let Some(first) = rest.chars().next() {
-        let before = out.trim_end();
+        let before = out.strip_suffix(' ').unwrap_or(&out);
         let length = if let Some(length) = space_length(rest) {
             out.extend((!out.is_empty() && !out.ends_with(' ')).then_some(' '));
             length
@@ -106,7 +106,10 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
 }
 
 fn word_length(text: &str) -> usize {
-    text.find(|character: char| !character.is_alphanumeric() && !matches!(character, '_' | '$')).unwrap_or(text.len())
+    // Bytes beyond ASCII count as letters, as they do in PostgreSQL and MySQL.
+    text.bytes()
+        .position(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric() && !matches!(byte, b'_' | b'$'))
+        .unwrap_or(text.len())
 }
 
 /// Also takes `0x1f` and `1.5e-3`.

@@ -75,6 +75,16 @@ fn a_service_without_an_environment_is_missed_although_it_runs_in_staging() {
 }
 
 #[test]
+fn a_service_whose_logs_or_spans_lack_the_environment_is_one_deployment() {
+    for (of_spans, of_logs) in [("qa", ""), ("", "qa")] {
+        let scene =
+            Scene::of(60, |_| vec![of(of_spans, request("api", "GET /", 9)), of(of_logs, line("api", 1, 9, "served"))]);
+        let known = Environments::of([&scene.logs, &scene.spans], TimeRange::ALL, &unlimited_guard());
+        assert_eq!((known.are_mixed(), known.of_service("api").count()), (false, 1));
+    }
+}
+
+#[test]
 fn a_silence_closes_when_its_service_comes_back_in_production() {
     let scene = Scene::of(ENDS + 300, |second| {
         let own = (!(BEGINS..ENDS).contains(&second))
