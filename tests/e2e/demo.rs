@@ -12,7 +12,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 /// Runs a line in a shell that knows the binary, and gives what it printed.
 #[track_caller]
-fn run(line: &str) -> String {
+pub(crate) fn run(line: &str) -> String {
     let binary = binary_path();
     let dir = binary.parent().unwrap().display().to_string();
     let path = format!("{dir}:{}", std::env::var("PATH").unwrap_or_default());

@@ -19,6 +19,7 @@ mod containers;
 mod counted;
 mod dashboards;
 mod demo;
+mod environments;
 mod error_body;
 mod findings;
 mod first_steps;

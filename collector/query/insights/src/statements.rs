@@ -175,7 +175,7 @@ fn statement_of(
     let mut services: Vec<(Box<str>, u64)> =
         by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
-    // A quoted value of the search language cannot hold a line break.
+    // A line break would not survive a terminal or a search field.
     let is_awkward = entry.sent_text().len() > EXACT_BYTES_MAX || entry.sent_text().contains(char::is_control);
     let of_key = |key: &str| match entry.is_varied || is_awkward {
         true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
