@@ -133,7 +133,7 @@ impl Scan {
     }
 
     /// The filter as it was given, without the environment.
-    pub(crate) fn filter(&self) -> &Filter {
+    pub(crate) fn own_filter(&self) -> &Filter {
         &self.own_filter
     }
 

@@ -63,8 +63,8 @@ pub(super) fn count(
     };
     let mut total = Tally::new(grouping);
     let mut progress = Progress::default();
-    if signal == Signal::Logs && is_answered_by_rows(scan.filter()) {
-        let compiled = CompiledFilter::compile(scan.filter())?;
+    if signal == Signal::Logs && is_answered_by_rows(scan.own_filter()) {
+        let compiled = CompiledFilter::compile(scan.own_filter())?;
         let mut matched = 0;
         progress = summaries::take(scan, guard, &mut |piece| {
             let records = add_piece(&mut total, piece, &compiled, &mut held, guard)?;

@@ -21,7 +21,7 @@ fn listed(scene: &Scene) -> Vec<Statement> {
 #[test]
 fn statements_are_ranked_by_their_total_time_and_each_search_finds_their_calls() {
     let scene = Scene::of(100, |second| {
-        let ids = vec!["7"; 1 + second as usize % 3].join(", ");
+        let ids = vec!["7"; 1 + usize::try_from(second).unwrap() % 3].join(", ");
         vec![
             request("shop", "GET /books", 90),
             failed_if(
