@@ -12,9 +12,12 @@ fn the_errors_of_staging_do_not_show_in_production() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");
     let of = |environment: &str| format!("--url {} --environment {environment}", process.web);
-    let crash = r#"ERROR failed\nTraceback (most recent call last):\n  File "shop.py", line 3, in pay\nKeyError: 7\n"#;
+    let crash = r#"{"level":"error","message":"failed","exception.type":"KeyError"}\n"#;
     run(&format!("printf '{crash}{crash}' | outrigger send - --service shop {}", of("staging")));
-    run(&format!("echo INFO served | outrigger send - --service shop {}", of("production")));
+    run(&format!(
+        r#"echo '{{"level":"info","message":"served"}}' | outrigger send - --service shop {}"#,
+        of("production")
+    ));
     balanced(&process);
     let get = |environment: &str, path: &str| -> Value {
         let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
