@@ -1,7 +1,8 @@
 //! Looks for findings in each environment separately, when a service runs in several.
 //!
 //! Always true:
-//! - the records of one environment never change a finding of another;
+//! - the records of one environment never change a finding of another, except that a service which begins to state its
+//!   environment is no longer reported as silent in `none`;
 //! - the queries of a finding select its environment, so its numbers equal those of a search of all records;
 //! - series without an environment count for the primary one.
 //!
