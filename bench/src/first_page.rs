@@ -6,8 +6,10 @@
 //! 2. The collector is left alone until its seals and merges are done.
 //! 3. Findings, graph, services, patterns, exceptions and statements of the last hour are queried several times. The counts of
 //!    requests, calls, patterns and exceptions are compared with those of the generator.
+//! 4. The collector's processor time is measured while nothing is sent or queried.
 //!
-//! With `--before BINARY` an earlier build is measured first. Its responses are not checked.
+//! With `--before BINARY` an earlier build stores the same records, and the two take turns in each round, so that a machine whose
+//! speed drifts slows both alike. The responses of the earlier build are not checked.
 //!
 //! Start at [`run`].
 
@@ -39,7 +41,9 @@ const LEAD: Duration = Duration::from_secs(300);
 /// The incident lasts this long, until the end of the hour.
 const INCIDENT: Duration = Duration::from_secs(1_200);
 /// A figure is the median of this many rounds.
-const ROUNDS: usize = 5;
+const ROUNDS: usize = 9;
+/// How long a collector is left idle, which covers several background checks for findings.
+const IDLE: Duration = Duration::from_secs(60);
 /// The system counts processor time in steps of 10 ms, so a round repeats a query that takes less than this.
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
@@ -56,13 +60,19 @@ const QUERIES: [(&str, &str); 6] = [
 /// An earlier build may lack the others.
 const QUERIES_OF_ALL_BUILDS: usize = 4;
 
-/// What one build took and answered.
-struct Measured {
+/// A running build with the fleet's records, and what it has taken and answered so far.
+struct Build {
+    process: OutriggerProcess,
+    logs: FleetLogs,
+    /// How many of [`QUERIES`] it is asked.
+    queries: usize,
+    /// How many it has been asked in all.
+    calls: u64,
     figures: Vec<(&'static str, String)>,
     /// In the order of [`QUERIES`].
     responses: Vec<Value>,
-    logs: FleetLogs,
-    syncs: u64,
+    /// The processor time of each round of each query, in milliseconds.
+    rounds: Vec<Vec<f64>>,
 }
 
 /// Measures this build, and the earlier one if there is one.
@@ -81,15 +91,27 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
         settings.logs,
         LEAD.as_secs() / 60,
     ));
-    if let Some(binary) = &settings.before {
-        let dir = scratch_dir()?;
-        let plan = ProcessPlan { binary: Some(binary.clone()), ..ProcessPlan::in_dir(dir.path()) };
-        let before = measure(&mut run, &plan, &traces, FleetLogs::new(settings.logs, hour))?;
-        before.figures.iter().for_each(|(name, value)| run.report.line(&format!("before: {name} {value}")));
+    let dir_before = scratch_dir()?;
+    let plan_before = |binary| ProcessPlan { binary: Some(binary), ..ProcessPlan::in_dir(dir_before.path()) };
+    let mut builds = Vec::new();
+    for plan in settings.before.clone().map(plan_before).into_iter().chain([ProcessPlan::in_dir(&run.plan.work_dir)]) {
+        builds.push(Build::start(&mut run, &plan, &traces, FleetLogs::new(settings.logs, hour))?);
     }
-    let plan = ProcessPlan::in_dir(&run.plan.work_dir);
-    let Measured { figures, responses, logs, syncs } =
-        measure(&mut run, &plan, &traces, FleetLogs::new(settings.logs, hour))?;
+    for query in 0..QUERIES.len() {
+        measure(&mut run, &mut builds, query, hour)?;
+    }
+    builds.iter_mut().for_each(Build::add_figures);
+    let Build { process, logs, mut figures, responses, .. } = builds.pop().expect("this build was started");
+    for before in builds {
+        before.figures.iter().for_each(|(name, value)| run.report.line(&format!("before: {name} {value}")));
+        before.process.terminate(TIMEOUT).map_err(io::Error::other)?;
+    }
+    let busy = cpu_of(process.id())?;
+    std::thread::sleep(IDLE);
+    let idle = cpu_of(process.id())?.saturating_sub(busy).div_duration_f64(IDLE);
+    figures.push(("fleet_idle_percent_of_core", format!("{:.2}", 100.0 * idle)));
+    let syncs = syncs_of(&process, Signal::Logs)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     let checks = [
         check_findings(&responses[0]),
         check_graph(&responses[1], &traces),
@@ -105,48 +127,64 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     run.end(syncs)
 }
 
-fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs: FleetLogs) -> io::Result<Measured> {
-    let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
-    let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
-    let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
-    let (mut figures, mut responses, mut medians) = (Vec::new(), Vec::new(), Vec::new());
-    let mut client = QueryClient::connect(process.web)?;
-    for (name, path) in
-        QUERIES.into_iter().take(if plan.binary.is_some() { QUERIES_OF_ALL_BUILDS } else { QUERIES.len() })
-    {
-        run.phase(name, &process);
-        let mut calls = 0;
-        let mut ask = |repeats: u32| -> io::Result<(Duration, Value)> {
-            let (before, mut response) = (cpu_of(process.id())?, Value::Null);
-            for _ in 0..repeats {
-                // No two queries are the same. Nothing is newer than the hour.
-                let end = traces.hour.end.saturating_sub(Duration::from_nanos(calls));
-                calls += 1;
-                response =
-                    client.ask(name, &format!("{path}&start={}&end={}", text_of(traces.hour.start), text_of(end)))?.1;
-            }
-            Ok((cpu_of(process.id())?.saturating_sub(before) / repeats, response))
-        };
-        let (first, response) = ask(1)?;
-        let repeats = if first < SHORT { SHORT_REPEATS } else { 1 };
-        let rounds = (0..ROUNDS).map(|_| Ok(millis(ask(repeats)?.0))).collect::<io::Result<Vec<f64>>>()?;
-        let median = median(&rounds);
-        run.report.line(&format!("{name}: first call {:.0} ms of processor time, then {rounds:.0?}", millis(first)));
-        figures.push((name, format!("{median:.0}")));
-        medians.push(median);
-        responses.push(response);
+/// Runs the rounds of one of [`QUERIES`] on each build that has it.
+fn measure(run: &mut DayRun<'_>, builds: &mut [Build], query: usize, hour: TimeRange) -> io::Result<()> {
+    let mut asked = Vec::new();
+    for build in builds.iter_mut().filter(|build| query < build.queries) {
+        run.phase(QUERIES[query].0, &build.process);
+        let (first, response) = build.ask(query, hour, 1)?;
+        build.responses.push(response);
+        asked.push((build, first, Vec::new()));
     }
-    figures.extend([
-        ("fleet_page_ms", format!("{:.0}", medians[..3].iter().sum::<f64>())),
-        ("fleet_graph_nodes", list(&responses[1]["nodes"]).len().to_string()),
-        ("fleet_bytes_per_span", bytes_of(stored_spans.size)),
-        ("fleet_bytes_per_log_record", bytes_of(stored_logs.size)),
-        ("fleet_cpu_s_per_million_spans", format!("{:.2}", stored_spans.cpu_per_million)),
-        ("fleet_cpu_s_per_million_log_records", format!("{:.2}", stored_logs.cpu_per_million)),
-    ]);
-    let syncs = syncs_of(&process, Signal::Logs)?;
-    process.terminate(TIMEOUT).map_err(io::Error::other)?;
-    Ok(Measured { figures, responses, logs, syncs })
+    for _ in 0..ROUNDS {
+        for (build, first, rounds) in &mut asked {
+            rounds.push(millis(build.ask(query, hour, if *first < SHORT { SHORT_REPEATS } else { 1 })?.0));
+        }
+    }
+    for (build, first, rounds) in asked {
+        let name = QUERIES[query].0;
+        run.report.line(&format!("{name}: first call {:.0} ms of processor time, then {rounds:.0?}", millis(first)));
+        build.rounds.push(rounds);
+    }
+    Ok(())
+}
+
+impl Build {
+    fn start(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs: FleetLogs) -> io::Result<Build> {
+        let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
+        let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
+        let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
+        let figures = vec![
+            ("fleet_bytes_per_span", bytes_of(stored_spans.size)),
+            ("fleet_bytes_per_log_record", bytes_of(stored_logs.size)),
+            ("fleet_cpu_s_per_million_spans", format!("{:.2}", stored_spans.cpu_per_million)),
+            ("fleet_cpu_s_per_million_log_records", format!("{:.2}", stored_logs.cpu_per_million)),
+        ];
+        let queries = if plan.binary.is_some() { QUERIES_OF_ALL_BUILDS } else { QUERIES.len() };
+        Ok(Build { process, logs, queries, calls: 0, figures, responses: Vec::new(), rounds: Vec::new() })
+    }
+
+    /// Returns the mean processor time of the repeats, and the last response.
+    fn ask(&mut self, query: usize, hour: TimeRange, repeats: u32) -> io::Result<(Duration, Value)> {
+        let ((name, path), mut client) = (QUERIES[query], QueryClient::connect(self.process.web)?);
+        let (before, mut response) = (cpu_of(self.process.id())?, Value::Null);
+        for _ in 0..repeats {
+            // No two queries are the same. Nothing is newer than the hour.
+            let end = hour.end.saturating_sub(Duration::from_nanos(self.calls));
+            self.calls += 1;
+            response = client.ask(name, &format!("{path}&start={}&end={}", text_of(hour.start), text_of(end)))?.1;
+        }
+        Ok((cpu_of(self.process.id())?.saturating_sub(before) / repeats, response))
+    }
+
+    fn add_figures(&mut self) {
+        let medians: Vec<f64> = self.rounds.iter().map(|rounds| median(rounds)).collect();
+        self.figures.extend(QUERIES.iter().zip(&medians).map(|((name, _), median)| (*name, format!("{median:.0}"))));
+        self.figures.extend([
+            ("fleet_page_ms", format!("{:.0}", medians[..3].iter().sum::<f64>())),
+            ("fleet_graph_nodes", list(&self.responses[1]["nodes"]).len().to_string()),
+        ]);
+    }
 }
 
 /// The failing service is named by a fault, by a new message and by a release.

@@ -10,6 +10,7 @@ mod frames;
 mod reader;
 
 pub use frames::Frame;
+pub(crate) use reader::Noted;
 
 use crate::findings::compared_from;
 use crate::findings::query_text::{equals, of_service, of_texts, phrase, texts_of};
@@ -87,7 +88,7 @@ pub struct ExceptionGroup {
     /// How unlikely its first occurrence is so late by chance, as a logarithm.
     pub(crate) surprise: f64,
     pub(crate) is_logged_error: bool,
-    /// The names of the failed spans that have it.
+    /// The names of the failed spans that have it, if they were [`Noted`].
     pub(crate) failed_operations: Vec<Box<str>>,
 }
 
@@ -114,7 +115,7 @@ pub fn exceptions(
     request: &ExceptionsRequest,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
-    exceptions_since(snapshots, request, compared_from(request.range), guard)
+    exceptions_since(snapshots, request, compared_from(request.range), Noted::Nothing, guard)
 }
 
 /// Like [`exceptions`], reading from `start` on.
@@ -122,6 +123,7 @@ pub(crate) fn exceptions_since(
     snapshots: [&Snapshot; 2],
     request: &ExceptionsRequest,
     start: Timestamp,
+    noted: Noted,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
     let window = TimeRange { start, end: request.range.end };
@@ -135,7 +137,7 @@ pub(crate) fn exceptions_since(
         let conditions: Vec<Filter> =
             logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
         let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
-        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::default()))?;
+        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::new(noted)))?;
         result.scanned += scan.scanned;
         result.cut_short = result.cut_short.into_iter().chain(scan.cut_short).min();
         result.work = result.work.and(scan.work);

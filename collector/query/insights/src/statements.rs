@@ -176,10 +176,10 @@ fn statement_of(
         by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
     // A line break would not survive a terminal or a search field.
-    let is_awkward = entry.sent_text().len() > EXACT_BYTES_MAX || entry.sent_text().contains(char::is_control);
+    let is_awkward = entry.sent_text.len() > EXACT_BYTES_MAX || entry.sent_text.contains(char::is_control);
     let of_key = |key: &str| match entry.is_varied || is_awkward {
         true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
-        false => equals(key, entry.sent_text()),
+        false => equals(key, &entry.sent_text),
     };
     let ways: Vec<String> =
         TEXT_KEYS.into_iter().zip(entry.uses_key).filter(|(_, is_used)| *is_used).map(|(key, _)| of_key(key)).collect();
@@ -187,7 +187,7 @@ fn statement_of(
     conditions.push(if ways.len() == 1 { ways.concat() } else { format!("({})", ways.join(" OR ")) });
     let is_shared =
         request.database.is_some() || all.iter().any(|(other, _)| other.id != entry.id && other.text == entry.text);
-    let namespace = entry.namespace().filter(|_| is_shared);
+    let namespace = entry.namespace.as_deref().filter(|_| is_shared);
     conditions
         .extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
     conditions.push(format!("NOT {}:*", AddedAttribute::Uncounted.key()));

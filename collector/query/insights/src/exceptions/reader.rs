@@ -10,6 +10,7 @@ use executor::QueryGuard;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop};
 use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, json};
 use record_store::RecordColumns;
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use text_index::Splitter;
@@ -72,11 +73,19 @@ impl ExceptionExample {
     }
 }
 
+/// What is noted about each group besides its reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Noted {
+    Nothing,
+    /// The names of its failed spans, which takes a fifth longer.
+    FailedOperations,
+}
+
 /// The groups that one worker has read, by their ids.
-#[derive(Default)]
 pub(super) struct Reader {
-    pub(super) groups: HashMap<u64, Tally, TextHash>,
+    groups: HashMap<u64, Tally, TextHash>,
     splitter: Splitter,
+    noted: Noted,
 }
 
 impl ParallelAccumulator for Reader {
@@ -107,40 +116,52 @@ impl Accumulator for Reader {
             return Ok(());
         }
         // Few row groups need these.
-        let (times, ..) =
-            (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.span_ids(), columns.severity());
-        columns.spans().into_iter().for_each(|spans| _ = (spans.statuses(), columns.body()));
+        let (times, streams, ..) = (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.severity());
+        if let Some(spans) = columns.spans().filter(|_| self.noted == Noted::FailedOperations) {
+            _ = (spans.statuses(), columns.body());
+        }
         if matches.is_damaged() {
             return Ok(());
         }
+        // A sender repeats its exceptions, and each distinct one is parsed once.
+        let mut alike: HashMap<(u32, [&str; 3]), Vec<(i64, usize)>, TextHash> = HashMap::default();
         let attributes = events.is_none().then(|| TextAttributes::of(batch, KEYS));
         for row in rows {
-            if let Some(texts) = attributes.as_ref().map(|attributes| attributes.texts(row)) {
+            let logged = attributes.as_ref().map(|attributes| (None, attributes.texts(row)));
+            let recorded = events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in);
+            for (time, texts) in logged.into_iter().chain(recorded) {
                 guard.spend(texts[2].len())?;
-                self.note(columns, row, times[row], texts, held)?;
+                alike.entry((streams[row], texts)).or_default().push((time.unwrap_or(times[row]), row));
             }
-            for (time, texts) in events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in) {
-                guard.spend(texts[2].len())?;
-                let texts = texts.map(json::unescaped);
-                self.note(columns, row, time.unwrap_or(times[row]), texts.each_ref().map(|text| &**text), held)?;
-            }
+        }
+        // The newest first, so that examples are seldom replaced.
+        let mut alike = Vec::from_iter(alike);
+        alike.sort_unstable_by_key(|(_, reports)| Reverse(reports[reports.len() - 1]));
+        for ((_, texts), reports) in alike {
+            guard.spend(texts[2].len())?;
+            let texts = texts.map(|text| if events.is_some() { json::unescaped(text) } else { text.into() });
+            self.note(matches, &reports, texts.each_ref().map(|text| &**text), held)?;
         }
         Ok(())
     }
 }
 
 impl Reader {
+    pub(super) fn new(noted: Noted) -> Reader {
+        Reader { groups: HashMap::default(), splitter: Splitter::default(), noted }
+    }
+
+    /// Adds the reports of one sender with equal texts, each with its time and its row.
     fn note(
         &mut self,
-        columns: RecordColumns<'_>,
-        row: usize,
-        time: i64,
+        matches: &Matches<'_>,
+        reports: &[(i64, usize)],
         [kind, message, stack]: [&str; 3],
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
-        if kind.is_empty() && stack.is_empty() {
-            return Ok(());
-        }
+        let columns = matches.columns();
+        let best = reports.iter().max_by_key(|(time, row)| (columns.trace_id(*row).is_some(), *time));
+        let Some(&(time, row)) = best.filter(|_| !kind.is_empty() || !stack.is_empty()) else { return Ok(()) };
         let stream = &columns.batch().streams()[columns.batch().stream_indexes()[row] as usize];
         let (kind, message, stack) = (cut(kind, NAME_BYTES_MAX), cut(message, MESSAGE_BYTES_MAX), cut_stack(stack));
         let (service, frame, trace_id) = (stream.service_id(), innermost(stack), columns.trace_id(row));
@@ -153,7 +174,8 @@ impl Reader {
             message: message.into(),
             stack_trace: stack.into(),
             trace_id,
-            span_id: columns.span_id(row),
+            // Ids do not compress, so their column is read only in the few row groups that have a better example.
+            span_id: columns.span_id(row).filter(|_| !matches.is_damaged()),
         };
         let id = id_of(&service, kind, frame.as_ref(), shape);
         if !self.groups.contains_key(&id) {
@@ -175,22 +197,27 @@ impl Reader {
             held.take(2 * (stack.len() + message.len()).saturating_sub(known) as u64)?;
             (tally.example, tally.frame) = (example(), frame.as_ref().map(Frame::owned));
         }
-        held.take(2 * size_of::<Report>() as u64)?;
-        tally.reports.push(Report { trace: columns.trace_ids().value(row).try_into().map_or(0, trace_key), time });
         tally.types[usize::from(columns.signal() == Signal::Spans)].get_or_insert_with(|| kind.into());
         if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
+            let earliest = reports.iter().fold(time, |earliest, (time, _)| earliest.min(*time));
             match tally.versions.get_mut(version) {
-                Some(first) => *first = time.min(*first),
-                None => held.take(ENTRY_BYTES).map(|()| _ = tally.versions.insert(version.into(), time))?,
+                Some(first) => *first = earliest.min(*first),
+                None => held.take(ENTRY_BYTES).map(|()| _ = tally.versions.insert(version.into(), earliest))?,
             }
         }
-        match columns.spans() {
-            None => tally.is_logged_error |= Severity(columns.severity()[row]).level() >= Some(Level::Error),
-            Some(spans) if spans.status(row) == SpanStatus::Error && tally.failed_operations.len() < OPERATIONS_MAX => {
-                let name = cut(columns.line(row), NAME_BYTES_MAX);
-                tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
+        held.take((2 * size_of::<Report>() * reports.len()) as u64)?;
+        let trace_ids = columns.trace_ids();
+        for &(time, row) in reports {
+            tally.reports.push(Report { trace: trace_ids.value(row).try_into().map_or(0, trace_key), time });
+            let wants_name = self.noted == Noted::FailedOperations && tally.failed_operations.len() < OPERATIONS_MAX;
+            match columns.spans() {
+                None => tally.is_logged_error |= Severity(columns.severity()[row]).level() >= Some(Level::Error),
+                Some(spans) if wants_name && spans.status(row) == SpanStatus::Error => {
+                    let name = cut(columns.line(row), NAME_BYTES_MAX);
+                    tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
+                }
+                Some(_) => {}
             }
-            Some(_) => {}
         }
         Ok(())
     }

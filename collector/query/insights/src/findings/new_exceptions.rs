@@ -8,7 +8,7 @@ use super::incidents::{Finding, Found, begin_together};
 use super::measured::{count_matches, counted};
 use super::query_text::{of_service, one_of};
 use super::{FindingsSources, Inquiry, NewPattern, QUIET_CASES, QUIET_MIN, observations};
-use crate::exceptions::{ExceptionGroup, ExceptionsRequest, exceptions_since, short_type};
+use crate::exceptions::{ExceptionGroup, ExceptionsRequest, Noted, exceptions_since, short_type};
 use basics::Timestamp;
 use executor::QueryError;
 use model::{Signal, TimeRange};
@@ -29,7 +29,7 @@ pub(super) fn add(
     // In a large store only the latest spans are read. The search for a group then shows whether it is older.
     let start = window.start.max(window.end.saturating_sub(evidence.searched));
     let request = ExceptionsRequest { range: TimeRange { start: range.start.max(start), ..range }, service: None };
-    let result = exceptions_since([sources.logs, sources.spans], &request, start, inquiry.guard)?;
+    let result = exceptions_since([sources.logs, sources.spans], &request, start, Noted::Nothing, inquiry.guard)?;
     if !inquiry.count(0, result.cut_short, result.work) {
         return Ok(());
     }
@@ -41,6 +41,11 @@ pub(super) fn add(
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
     for group in groups.into_iter().take(GROUPS_MAX) {
+        let of_service = ExceptionsRequest { service: Some(group.service.clone()), ..request };
+        let noted = Noted::FailedOperations;
+        let again = exceptions_since([sources.logs, sources.spans], &of_service, start, noted, inquiry.guard)?;
+        let is_usable = inquiry.count(0, again.cut_short, again.work);
+        let Some(group) = again.groups.iter().find(|one| is_usable && one.id == group.id) else { continue };
         let finding = match (&group.logs_query, &group.spans_query) {
             (_, Some(query)) if !group.failed_operations.is_empty() => of_spans(inquiry, evidence, group, query)?,
             (Some(query), _) => of_logs(inquiry, sources, group, query)?,

@@ -1,6 +1,6 @@
 //! Tells which statement a span has run, and remembers that for texts that come again.
 
-use super::normal_form::{normal_form, normal_form_of_start};
+use super::normal_form::{normal_form, normal_form_of_start, numbers_in};
 use crate::text_attributes::TextAttributes;
 use basics::TextHash;
 use executor::QueryGuard;
@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 /// The attributes with a statement: the current one and the former one.
 pub(super) const TEXT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
-/// Those, and then the first of [`PEER_KEYS`], which name a database.
-const KEYS: [&str; 6] = [TEXT_KEYS[0], TEXT_KEYS[1], PEER_KEYS[0], PEER_KEYS[1], PEER_KEYS[2], PEER_KEYS[3]];
+/// The first of [`PEER_KEYS`], which name a database.
+const DATABASE_KEYS: [&str; 4] = [PEER_KEYS[0], PEER_KEYS[1], PEER_KEYS[2], PEER_KEYS[3]];
 /// A longer statement is known by its beginning.
 const TEXT_BYTES_MAX: usize = 8 * 1_024;
 /// The texts that are remembered. Those with values in them may be countless.
@@ -29,8 +29,10 @@ pub(super) struct Entry {
     pub(super) id: u64,
     pub(super) database: Box<str>,
     pub(super) text: Box<str>,
-    /// How it was first sent: the value of each of its attributes.
-    pub(super) sent: [Box<str>; KEYS.len()],
+    /// The text as it was first sent.
+    pub(super) sent_text: Box<str>,
+    /// The name of its database within the server, as it was first sent.
+    pub(super) namespace: Option<Box<str>>,
     /// It was sent in other ways too, or is cut.
     pub(super) is_varied: bool,
     /// Which of [`TEXT_KEYS`] have held it.
@@ -45,7 +47,7 @@ type KnownDatabase = (Vec<Box<str>>, Option<Arc<str>>);
 pub(super) struct Catalog {
     pub(super) entries: Vec<Entry>,
     by_id: HashMap<u64, usize, TextHash>,
-    /// `None` for the command of a cache.
+    /// By the attributes as sent, without the numbers in the text; `None` for the command of a cache.
     by_sent: HashMap<Box<[u8]>, Option<usize>, TextHash>,
     remembered_bytes: usize,
     databases: VecDeque<KnownDatabase>,
@@ -54,14 +56,20 @@ pub(super) struct Catalog {
 
 /// The columns that [`Catalog::number_of`] reads.
 pub(super) struct StatementColumns<'a> {
-    attributes: TextAttributes<'a, { KEYS.len() }>,
+    texts: TextAttributes<'a, { TEXT_KEYS.len() }>,
+    databases: TextAttributes<'a, { DATABASE_KEYS.len() }>,
     uncounted: Option<AddedColumn<'a>>,
 }
 
 impl<'a> StatementColumns<'a> {
     pub(super) fn of(columns: RecordColumns<'a>) -> StatementColumns<'a> {
         let uncounted = columns.spans().map(|spans| spans.added(AddedAttribute::Uncounted));
-        StatementColumns { attributes: TextAttributes::of(columns.batch(), KEYS), uncounted }
+        let batch = columns.batch();
+        StatementColumns {
+            texts: TextAttributes::of(batch, TEXT_KEYS),
+            databases: TextAttributes::of(batch, DATABASE_KEYS),
+            uncounted,
+        }
     }
 }
 
@@ -74,52 +82,64 @@ impl Catalog {
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<Option<usize>, Stop> {
-        let sent = columns.attributes.texts(row).map(|text| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]);
-        let Some(text_key) = sent[..TEXT_KEYS.len()].iter().position(|text| !text.is_empty()) else { return Ok(None) };
+        let texts = columns.texts.texts(row);
+        let Some(text_key) = texts.iter().position(|text| !text.is_empty()) else { return Ok(None) };
         if columns.uncounted.as_ref().is_some_and(|uncounted| uncounted.text(row).is_some()) {
             return Ok(None);
         }
+        let (text, database) = (cut(texts[text_key]), columns.databases.texts(row).map(cut));
         self.key.clear();
-        for text in sent {
-            self.key.extend_from_slice(text.as_bytes());
+        push_without_numbers(&mut self.key, text);
+        for name in database {
             self.key.push(0xff);
+            self.key.extend_from_slice(name.as_bytes());
         }
-        if let Some(number) = self.by_sent.get(&*self.key) {
-            return Ok(*number);
-        }
-        guard.spend(8 * self.key.len())?;
-        let number = self.add(sent, text_key, held)?;
-        if self.remembered_bytes < REMEMBERED_BYTES_MAX {
-            held.take(ENTRY_BYTES + self.key.len() as u64)?;
-            self.remembered_bytes += 64 + self.key.len();
-            self.by_sent.insert(self.key.as_slice().into(), number);
+        let number = match self.by_sent.get(&*self.key).filter(|_| !is_cut(text)) {
+            Some(number) => *number,
+            None => {
+                guard.spend(8 * self.key.len())?;
+                let number = self.add(text, database, held)?;
+                // A number in a quoted name is no value, so statements that differ in it must stay apart.
+                let has_number = number.is_some_and(|number| numbers_in(&self.entries[number].text).next().is_some());
+                if self.remembered_bytes < REMEMBERED_BYTES_MAX && !has_number && !is_cut(text) {
+                    held.take(ENTRY_BYTES + self.key.len() as u64)?;
+                    self.remembered_bytes += 64 + self.key.len();
+                    self.by_sent.insert(self.key.as_slice().into(), number);
+                }
+                number
+            }
+        };
+        if let Some(entry) = number.map(|number| &mut self.entries[number]) {
+            entry.is_varied = entry.is_varied || *entry.sent_text != *text;
+            entry.uses_key[text_key] = true;
         }
         Ok(number)
     }
 
-    fn add(&mut self, sent: [&str; KEYS.len()], text_key: usize, held: &mut Held<'_>) -> Result<Option<usize>, Stop> {
-        let Some(database) = self.database_of(&sent[TEXT_KEYS.len()..]) else { return Ok(None) };
-        let is_cut = sent[text_key].len() + 4 > TEXT_BYTES_MAX;
-        let text = if is_cut { normal_form_of_start(sent[text_key]) } else { normal_form(sent[text_key]) };
+    fn add(
+        &mut self,
+        sent: &str,
+        names: [&str; DATABASE_KEYS.len()],
+        held: &mut Held<'_>,
+    ) -> Result<Option<usize>, Stop> {
+        let Some(database) = self.database_of(&names) else { return Ok(None) };
+        let text = if is_cut(sent) { normal_form_of_start(sent) } else { normal_form(sent) };
         let mut hasher = DefaultHasher::new();
         (&database, &text).hash(&mut hasher);
         let (id, next) = (hasher.finish(), self.entries.len());
         let number = *self.by_id.entry(id).or_insert(next);
         if number == next {
-            held.take(8 * ENTRY_BYTES + 3 * self.key.len() as u64)?;
-            let (text, sent) = (text.into(), sent.map(Box::from));
+            held.take(8 * ENTRY_BYTES + 3 * (self.key.len() + sent.len()) as u64)?;
             self.entries.push(Entry {
                 id,
                 database: Box::from(&*database),
-                text,
-                sent,
-                is_varied: is_cut,
+                text: text.into(),
+                sent_text: sent.into(),
+                namespace: names[2..].iter().find(|name| !name.is_empty()).map(|name| Box::from(*name)),
+                is_varied: is_cut(sent),
                 uses_key: [false; 2],
             });
         }
-        let entry = &mut self.entries[number];
-        entry.is_varied |= entry.sent_text() != sent[text_key];
-        entry.uses_key[text_key] = true;
         Ok(Some(number))
     }
 
@@ -141,18 +161,27 @@ impl Catalog {
 }
 
 impl Entry {
-    /// The text as it was first sent.
-    pub(super) fn sent_text(&self) -> &str {
-        self.sent[..TEXT_KEYS.len()].iter().find(|text| !text.is_empty()).map_or("", |text| text)
-    }
-
-    /// The name of its database within the server, as it was first sent.
-    pub(super) fn namespace(&self) -> Option<&str> {
-        self.sent[KEYS.len() - 2..].iter().map(|name| &**name).find(|name| !name.is_empty())
-    }
-
     pub(super) fn absorb(&mut self, other: &Entry) {
-        self.is_varied |= other.is_varied || self.sent_text() != other.sent_text();
+        self.is_varied |= other.is_varied || self.sent_text != other.sent_text;
         self.uses_key = [0, 1].map(|key| self.uses_key[key] || other.uses_key[key]);
     }
+}
+
+fn cut(text: &str) -> &str {
+    &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]
+}
+
+fn is_cut(text: &str) -> bool {
+    text.len() + 4 > TEXT_BYTES_MAX
+}
+
+/// Writes a byte that no text has in the place of each number.
+fn push_without_numbers(key: &mut Vec<u8>, text: &str) {
+    let mut from = 0;
+    for number in numbers_in(text) {
+        key.extend_from_slice(&text.as_bytes()[from..number.start]);
+        key.push(0xfe);
+        from = number.end;
+    }
+    key.extend_from_slice(&text.as_bytes()[from..]);
 }

@@ -5,6 +5,8 @@
 //!
 //! Start at [`normal_form`].
 
+use std::ops::Range;
+
 /// Values in a [`pattern`]. A statement with more is matched by its beginning.
 const PATTERN_VALUES_MAX: usize = 12;
 const PATTERN_BYTES_MAX: usize = 4_000;
@@ -105,11 +107,24 @@ fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
     }
 }
 
+/// The runs of digits that do not continue a word. A normal form without any does not depend on those of its statement.
+pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let (bytes, mut end) = (text.as_bytes(), 0);
+    let runs = std::iter::from_fn(move || {
+        let start = end + bytes[end..].iter().position(u8::is_ascii_digit)?;
+        end = start + bytes[start..].iter().take_while(|byte| byte.is_ascii_digit()).count();
+        Some(start..end)
+    });
+    runs.filter(move |run| !bytes[..run.start].last().copied().is_some_and(is_in_word))
+}
+
 fn word_length(text: &str) -> usize {
-    // Bytes beyond ASCII count as letters, as they do in PostgreSQL and MySQL.
-    text.bytes()
-        .position(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric() && !matches!(byte, b'_' | b'$'))
-        .unwrap_or(text.len())
+    text.bytes().position(|byte| !is_in_word(byte)).unwrap_or(text.len())
+}
+
+/// Bytes beyond ASCII count as letters, as they do in PostgreSQL and MySQL.
+fn is_in_word(byte: u8) -> bool {
+    !byte.is_ascii() || byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'$')
 }
 
 /// Also takes `0x1f` and `1.5e-3`.

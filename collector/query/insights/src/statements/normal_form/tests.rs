@@ -55,6 +55,13 @@ fn a_document_keeps_its_keys() {
 
 proptest! {
     #[test]
+    fn numbers_change_no_normal_form_that_has_none(statement in r#"(SAVEPOINT |[ ,()\[\]'"`\\$%:@?{*/.=e11é-]|\)s){0,20}"#) {
+        let (normal, mut other) = (normal_form(&statement), statement.clone());
+        Vec::from_iter(numbers_in(&statement)).into_iter().rev().for_each(|number| other.replace_range(number, "472"));
+        prop_assert!(numbers_in(&normal).next().is_some() || normal_form(&other) == normal, "{other}");
+    }
+
+    #[test]
     fn any_text_has_a_normal_form(statement in r#"(SAVEPOINT |[ ,()\[\]'"`\\$%:@?{*/.=e0é-]|\)s){0,30}"#) {
         pattern(&normal_form(&statement));
     }
