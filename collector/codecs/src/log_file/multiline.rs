@@ -10,6 +10,8 @@ const NODE_PREAMBLE_LINES: u8 = 4;
 /// The further lines that the message of an uncaught exception may have. Ruby prints no frames after an error at the top level.
 const MESSAGE_LINES: u8 = 16;
 const RUBY_MESSAGE_LINES: u8 = 3;
+/// The same for `printStackTrace` of Java. They are few, because a program may print an exception without its frames.
+const PRINTED_MESSAGE_LINES: u8 = 3;
 
 /// Lines that only occur within a stack trace.
 const WITHIN: [&str; 9] = [
@@ -25,6 +27,9 @@ const WITHIN: [&str; 9] = [
 ];
 const WITHIN_GO: [&str; 6] =
     ["goroutine ", "created by ", "[signal ", "exit status ", "runtime stack:", "...additional"];
+/// Python prints nothing after a message, so only these further lines of PostgreSQL's and SQLAlchemy's errors are known to be in one.
+const WITHIN_SQL_ERRORS: [&str; 7] =
+    ["DETAIL:  ", "HINT:  ", "CONTEXT:  ", "LINE ", "[SQL: ", "[parameters: ", "(Background on this error"];
 const PYTHON_CHAINS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
 
 /// Where in a stack trace the last line of a record is.
@@ -41,6 +46,12 @@ pub(super) enum Trace {
     Uncaught {
         lines_left: u8,
     },
+    /// After the name of a Java exception in a record without a time, before its frames.
+    Printed {
+        lines_left: u8,
+    },
+    /// In the message of pydantic's error, which lists the invalid fields.
+    InvalidFields,
     /// After the name of an exception, where only frames and causes follow.
     Frames,
     /// Before the line that names Python's exception.
@@ -67,8 +78,23 @@ impl Trace {
             }
             _ if crash::is_node_location(line) => Trace::NodePreamble { lines_left: NODE_PREAMBLE_LINES },
             _ if crash::is_traceback(line) || crash::is_python_frame(line) => Trace::PythonFrames,
-            _ if crash::headline(line).is_some() => Trace::Frames,
-            _ => Trace::Outside { is_timed },
+            _ => Trace::of_untimed_headline(line).unwrap_or(Trace::Outside { is_timed }),
+        }
+    }
+
+    /// The state after a line that names an exception, in a record without a time.
+    fn of_untimed_headline(line: &str) -> Option<Trace> {
+        let (kind, _) = crash::headline(line)?;
+        let is_java = kind.contains('.') && crash::is_named_like_one(kind) && line.contains(':');
+        Some(if is_java { Trace::Printed { lines_left: PRINTED_MESSAGE_LINES } } else { Trace::Frames })
+    }
+
+    /// The state after the line that names Python's exception.
+    fn of_python_headline(line: &str) -> Trace {
+        match line.split_once(": ").map(|(_, message)| message) {
+            Some("") => Trace::Uncaught { lines_left: 1 },
+            Some(message) if message.contains(" validation error") => Trace::InvalidFields,
+            Some(_) | None => Trace::Frames,
         }
     }
 
@@ -97,7 +123,11 @@ impl Trace {
             | Trace::RustPanic
             | Trace::NodePreamble { .. }
             | Trace::Uncaught { .. } => true,
-            Trace::Frames | Trace::PythonChain => is_php_frame || starts_with_any(&PYTHON_CHAINS),
+            Trace::Printed { .. } => crash::headline(line).is_none(),
+            Trace::InvalidFields => !line.contains(' ') || starts_with_any(&PYTHON_CHAINS),
+            Trace::Frames | Trace::PythonChain => {
+                is_php_frame || starts_with_any(&PYTHON_CHAINS) || starts_with_any(&WITHIN_SQL_ERRORS)
+            }
             Trace::Go => starts_with_any(&WITHIN_GO) || is_go_call(line),
         }
     }
@@ -112,24 +142,33 @@ impl Trace {
             }
             _ if PYTHON_CHAINS.iter().any(|start| line.starts_with(start)) => Trace::PythonChain,
             _ if is_go_start(line) => Trace::Go,
-            Trace::Outside { .. } | Trace::Message | Trace::NodePreamble { .. } | Trace::Uncaught { .. }
+            Trace::Outside { .. }
+            | Trace::Message
+            | Trace::NodePreamble { .. }
+            | Trace::Uncaught { .. }
+            | Trace::Printed { .. }
                 if crash::is_frame(line) =>
             {
                 Trace::Frames
             }
             Trace::Outside { is_timed: true } if crash::headline(line).is_some() => Trace::Message,
-            Trace::Outside { is_timed: false } if crash::headline(line).is_some() => Trace::Frames,
+            Trace::Outside { is_timed: false } => Trace::of_untimed_headline(line).unwrap_or(self),
+            Trace::Printed { lines_left } if lines_left > 1 => Trace::Printed { lines_left: lines_left - 1 },
             Trace::NodePreamble { .. } if crash::headline(line).is_some() => {
                 Trace::Uncaught { lines_left: MESSAGE_LINES }
             }
             Trace::Uncaught { lines_left } if lines_left > 1 && !line.starts_with("Node.js v") => {
                 Trace::Uncaught { lines_left: lines_left - 1 }
             }
-            Trace::Uncaught { .. } | Trace::NodePreamble { lines_left: 1 } | Trace::RustPanic => Trace::Frames,
+            Trace::Uncaught { .. }
+            | Trace::Printed { .. }
+            | Trace::NodePreamble { lines_left: 1 }
+            | Trace::RustPanic => Trace::Frames,
             Trace::NodePreamble { lines_left } => Trace::NodePreamble { lines_left: lines_left - 1 },
-            Trace::PythonFrames if !is_indented(line) => Trace::Frames,
+            Trace::PythonFrames if !is_indented(line) => Trace::of_python_headline(line),
             Trace::Outside { .. }
             | Trace::Message
+            | Trace::InvalidFields
             | Trace::Frames
             | Trace::PythonFrames
             | Trace::PythonChain

@@ -18,6 +18,45 @@ fn check(text: &str, want: &[&str]) {
 }
 
 #[test]
+fn an_exception_has_its_own_type_and_the_first_line_of_its_message() {
+    let java = |message: &str| format!("{message}\n\tat a.B.c(B.java:1)");
+    let python =
+        |message: &str| format!("Traceback (most recent call last):\n  File \"a.py\", line 1, in a\n{message}");
+    let logged = |stack: String| format!("2027-01-15 16:59:00,123 ERROR failed\n{stack}");
+    let chain = [
+        python("db.UniqueViolation: duplicate\nDETAIL:  Key (id)=(1) already exists."),
+        "The above exception was the direct cause of the following exception:".to_owned(),
+        python("orm.IntegrityError: duplicate\n[SQL: INSERT INTO a]"),
+    ];
+    for (text, kind, message) in [
+        (logged(java("a.OuterException: failed\na.InnerException: refused")), "a.OuterException", "failed"),
+        (
+            logged(java("a.SqlException: \n### Cause: b.InnerException: no")),
+            "a.SqlException",
+            "### Cause: b.InnerException: no",
+        ),
+        (
+            java("Exception in thread \"main\" a.AssertionError: \nExpected: 1\nbut: 2"),
+            "a.AssertionError",
+            "Expected: 1",
+        ),
+        (java("a.StateException: first\nsecond line"), "a.StateException", "first"),
+        (python("AssertionError: \nArrays are not equal"), "AssertionError", "Arrays are not equal"),
+        (
+            python("ValidationError: 1 validation error for A\nname\n  Field required"),
+            "ValidationError",
+            "1 validation error for A",
+        ),
+        (logged(chain.join("\n\n")), "orm.IntegrityError", "duplicate"),
+    ] {
+        let records = read("/a.log", &format!("{text}\nthe next line\n"), 7);
+        let want = format!("{text} {{exception.type={kind} exception.message={message} stack of");
+        assert!(matches!(&records[..], [first, _] if first.contains(&want)), "{records:#?}");
+    }
+    assert_eq!(read("/a.log", &"java.net.SocketException: reset\n".repeat(3), 7).len(), 3);
+}
+
+#[test]
 fn a_message_of_several_lines_stays_with_its_stack_trace() {
     for (crash, kind) in [
         ("Exception in thread \"main\" a.Refused: no\ncard\n\tat A.main(A.java:1)", "a.Refused"),

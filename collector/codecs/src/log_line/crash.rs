@@ -35,6 +35,9 @@ pub(crate) fn find(text: &str) -> Option<Crash<'_>> {
         return None;
     }
     let (mut offset, mut preamble, mut named) = (0, None, None);
+    // The lines between the name of an exception and its frames are its message, which may quote other exceptions. Only the
+    // first line of the text may be a logger's own message that looks like such a name.
+    let mut message_start = None;
     for whole in text.split_inclusive('\n').take(CRASH_LINES_BEFORE_MAX) {
         let (start, line) = (offset, whole.trim_end());
         offset += whole.len();
@@ -48,7 +51,7 @@ pub(crate) fn find(text: &str) -> Option<Crash<'_>> {
             return Some(Crash { start, kind, message });
         }
         if let Some((kind, message)) = uncaught(line, rest) {
-            return Some(Crash { start, kind, message });
+            return Some(Crash { start, kind, message: message_or_below(message, line, rest) });
         }
         if is_frame(line) && start > 0 {
             let crash = named.unwrap_or(Crash { start: 0, kind: "", message: "" });
@@ -56,7 +59,10 @@ pub(crate) fn find(text: &str) -> Option<Crash<'_>> {
         }
         if is_node_location(line) {
             preamble = Some(start);
-        } else if let Some((kind, message)) = headline(line).or_else(|| headline_within(line)) {
+        } else if let Some((kind, message)) = headline(line).filter(|_| matches!(message_start, None | Some(0))) {
+            named = Some(Crash { start, kind, message: message_or_below(message, line, rest) });
+            message_start = Some(start);
+        } else if let Some((kind, message)) = headline_within(line).filter(|_| message_start.is_none()) {
             named = Some(Crash { start, kind, message });
         }
     }
@@ -91,7 +97,6 @@ pub(crate) fn is_node_location(line: &str) -> bool {
 /// The type and message of a line with which a runtime reports an uncaught error. `rest` is the text after the line.
 pub(crate) fn uncaught<'t>(line: &'t str, rest: &'t str) -> Option<(&'t str, &'t str)> {
     let next = rest.lines().next().unwrap_or("").trim();
-    let typed = |text: &'t str| text.split_once(": ").unwrap_or((text, ""));
     if let Some(thread) = line.strip_prefix("Exception in thread \"") {
         return Some(typed(thread.split_once("\" ")?.1));
     }
@@ -139,13 +144,27 @@ fn after_python_frames(frames: &str, is_group: bool) -> Option<(&str, &str)> {
     let mut lines =
         frames.lines().map(|line| line.trim_start().strip_prefix("| ").filter(|_| is_group).unwrap_or(line));
     let line = lines.find(|line| !line.is_empty() && !line.starts_with([' ', '>']))?;
-    let (kind, message) = line.split_once(": ").unwrap_or((line.trim_end_matches(':'), ""));
-    is_type_name(kind).then_some((kind, message))
+    let (kind, message) = typed(line);
+    let below = lines.find(|line| !line.trim().is_empty()).unwrap_or("");
+    is_type_name(kind).then(|| (kind, message_or_below(message, line, below)))
+}
+
+/// Splits `KeyError: card` at its colon.
+fn typed(text: &str) -> (&str, &str) {
+    text.split_once(": ").unwrap_or((text.trim_end_matches(':'), ""))
+}
+
+/// The message on the line of an exception's name. If only a colon follows the name, it is the first line of `rest` with any text.
+pub(crate) fn message_or_below<'t>(message: &'t str, line: &str, rest: &'t str) -> &'t str {
+    if !message.is_empty() || !line.trim_end().ends_with(':') {
+        return message;
+    }
+    rest.lines().find(|below| !below.trim().is_empty()).filter(|below| !is_frame(below)).map_or("", str::trim)
 }
 
 /// The type and the message in `java.io.IOException: disk full`.
 pub(crate) fn headline(line: &str) -> Option<(&str, &str)> {
-    let (kind, message) = line.split_once(": ").unwrap_or((line, ""));
+    let (kind, message) = typed(line);
     // Node.js adds a code, as in `Error [ERR_MODULE_NOT_FOUND]`, and .NET a number.
     let kind = kind.split_once(" [").or_else(|| kind.split_once(" (0x")).map_or(kind, |(kind, _)| kind);
     let class = class_of(kind);
@@ -168,7 +187,7 @@ fn class_of(kind: &str) -> &str {
     kind.rsplit(['.', ':', '\\']).next().unwrap_or(kind)
 }
 
-fn is_named_like_one(class: &str) -> bool {
+pub(crate) fn is_named_like_one(class: &str) -> bool {
     class.contains("Error") || class.contains("Exception")
 }
 

@@ -103,7 +103,11 @@ pub(super) fn is_nothing(text: &str) -> bool {
 /// The type and the message in `java.io.IOException: disk full`. It is the first line of a stack trace, or in Python
 /// the first line without indentation after the frames.
 fn headline(stack: &str) -> Option<(&str, &str)> {
-    crash::python_headline(stack).or_else(|| crash::headline(stack.lines().next()?))
+    crash::python_headline(stack).or_else(|| {
+        let line = stack.lines().next()?;
+        let (kind, message) = crash::headline(line)?;
+        Some((kind, crash::message_or_below(message, line, stack.get(line.len()..)?)))
+    })
 }
 
 /// Writes a JSON array of frames with one line for each. A frame is a text, or an object with its parts.
