@@ -60,7 +60,15 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let mut parameters = vec![("query", query.clone())];
     parameters.extend(args.times.moments());
     parameters.extend(args.step.map(|step| ("step", step)));
-    let response = get(&connection, "/api/v1/query_range", &parameters, query).await?;
+    let mut response = get(&connection, "/api/v1/query_range", &parameters, query).await?;
+    // A classic histogram has no series under its own name.
+    if list(&response["data"], "result").is_empty()
+        && let Some(percentiles) = builder::percentiles(&connection, query).await?
+    {
+        note(&format!("the query is {percentiles}"));
+        parameters[0].1 = percentiles;
+        response = get(&connection, "/api/v1/query_range", &parameters, &parameters[0].1).await?;
+    }
     let columns = if io::stdout().is_terminal() { terminal_columns() } else { WIDTH_DEFAULT };
     let has_histograms = list(&response["data"], "result").iter().any(histograms::is_one);
     let mut percentiles = Value::Null;

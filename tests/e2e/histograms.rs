@@ -99,6 +99,27 @@ fn classic_series_count_each_delta_once_however_seldom_they_come() {
 }
 
 #[test]
+fn the_bare_name_of_a_classic_histogram_draws_its_percentiles() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let points = [(180, 10), (120, 20), (60, 30)].map(|(age_s, count)| {
+        let time = (now() - Duration::from_secs(age_s)).as_nanos().to_string();
+        json!({ "timeUnixNano": time, "count": count, "explicitBounds": [1, 2], "bucketCounts": [0, count, 0] })
+    });
+    let metric = json!({ "name": "wait", "histogram": { "aggregationTemporality": 2, "dataPoints": points } });
+    let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+    connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes()).unwrap();
+    counts(&Prometheus::at(process.web, None), "wait_count", 30.0);
+    let drawn = crate::demo::run(&format!("outrigger metrics wait --url {}", process.web));
+    for (share, value) in [("0.5", "1.5"), ("0.95", "1.95"), ("0.99", "1.99")] {
+        let label = format!("quantile=\"{share}\"");
+        assert!(drawn.lines().any(|line| line.contains(&label) && line.contains(value)), "{drawn}");
+    }
+    stopped_cleanly(process);
+}
+
+#[test]
 fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");

@@ -1,5 +1,6 @@
 //! Writes the PromQL for a metric that is filtered and split by labels, with the function that suits its type.
 
+use super::histograms::SHARES;
 use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::traces_command::get;
@@ -26,13 +27,29 @@ pub(super) async fn query(
     matchers: &[String],
     by: &[String],
 ) -> Result<String, Failure> {
-    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte)) {
+    if !is_name(name) {
         return Err(Failure::usage(
             "--where and --by need the name of a metric, as `outrigger metrics` lists it".to_owned(),
         ));
     }
+    Ok(written(name, &type_of(connection, name).await?, matchers, by))
+}
+
+/// The query for p50, p95 and p99 of all series together, if `query` is only the name of a histogram.
+pub(super) async fn percentiles(connection: &Connection, query: &str) -> Result<Option<String>, Failure> {
+    let is_histogram = is_name(query) && type_of(connection, query).await? == "histogram";
+    let buckets = format!("sum by (le) (rate({query}_bucket[5m]))");
+    Ok(is_histogram.then(|| format!("histogram_quantiles({buckets}, \"quantile\", {})", SHARES.join(", "))))
+}
+
+fn is_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte))
+}
+
+/// Empty if the type is unknown.
+async fn type_of(connection: &Connection, name: &str) -> Result<String, Failure> {
     let metadata = get(connection, "/api/v1/metadata", &[("metric", name.to_owned())], "").await?;
-    Ok(written(name, metadata["data"][name][0]["type"].as_str().unwrap_or_default(), matchers, by))
+    Ok(metadata["data"][name][0]["type"].as_str().unwrap_or_default().to_owned())
 }
 
 fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String {

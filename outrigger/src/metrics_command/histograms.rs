@@ -5,7 +5,7 @@ use super::{SERIES_MAX, line_of, shared_labels, shared_line};
 use crate::traces_command::list;
 use serde_json::Value;
 
-const SHARES: [&str; 3] = ["0.5", "0.95", "0.99"];
+pub(super) const SHARES: [&str; 3] = ["0.5", "0.95", "0.99"];
 /// The labels that tell the percentiles of a series apart, and that keep its name through the function.
 const SHARE_LABEL: &str = "__quantile__";
 const NAME_LABEL: &str = "__metric__";
