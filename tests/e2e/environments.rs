@@ -3,7 +3,7 @@
 use crate::demo::run;
 use crate::endings::{balanced, stopped_cleanly};
 use crate::ways_in::start;
-use serde_json::Value;
+use serde_json::{Value, json};
 use testkit::http_client::HttpConnection;
 use testkit::{DEADLINE, eventually};
 
@@ -19,10 +19,21 @@ fn the_errors_of_staging_do_not_show_in_production() {
         of("production")
     ));
     balanced(&process);
-    let get = |environment: &str, path: &str| -> Value {
-        let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
-        connection.request("GET", path, &[("x-outrigger-environment", environment)], &[]).unwrap().json().unwrap()
+    let rules = dir.path().join("rules.yaml");
+    let of_level = |level| {
+        let series = format!("log_records_total{{level='{level}'}}");
+        [
+            json!({ "alert": format!("{level}_records"), "search": format!("level={level} | stats count() as n | where n > 0"), "window": "1m" }),
+            json!({ "alert": format!("{level}_series"), "expr": series }),
+        ]
     };
+    let group = json!({ "name": "shop", "interval": "1s", "rules": (["error", "info"].map(of_level).concat()) });
+    std::fs::write(&rules, json!({ "groups": [group] }).to_string()).unwrap();
+    let request = |environment: &str, path: &str| {
+        let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
+        connection.request("GET", path, &[("x-outrigger-environment", environment)], &[]).unwrap()
+    };
+    let get = |environment: &str, path: &str| -> Value { request(environment, path).json().unwrap() };
     for (environment, records, level) in [("staging", 2, "error"), ("production", 1, "info")] {
         assert_eq!(get(environment, "/api/v1/logs/histogram?since=5m")["matched"], records);
         let counters = || get(environment, "/api/v1/series?match[]=log_records_total")["data"].clone();
@@ -31,6 +42,21 @@ fn the_errors_of_staging_do_not_show_in_production() {
         });
         let exceptions = run(&format!("outrigger exceptions {}", of(environment)));
         assert_eq!(exceptions.contains("KeyError"), environment == "staging", "{exceptions}");
+
+        let side = get(environment, "/api/v1/diff/side?service=shop&since=5m");
+        assert_eq!(side["observations"], records);
+        assert_eq!(side["figures"]["q"], format!("service=shop deployment.environment.name={environment}"));
+        let scraped = request(environment, "/metrics/fleet").text();
+        let counters: Vec<&str> = scraped.lines().filter(|line| line.starts_with("log_records_total")).collect();
+        assert!(matches!(counters[..], [only] if only.contains(environment)), "{scraped}");
+        // A backtest evaluates at multiples of its interval.
+        let backtest = || run(&format!("outrigger check {} --since 1m --json {}", rules.display(), of(environment)));
+        eventually("a backtest of this environment", || {
+            let text = backtest();
+            let fired = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let fired = fired.filter(|rule| rule["fired"] != 0).map(|rule| rule["name"].clone());
+            fired.eq([format!("{level}_records"), format!("{level}_series")])
+        });
     }
     let misspelt = run(&format!("outrigger findings {} 2>&1", of("prod")));
     assert!(misspelt.contains("prod has no recent logs or spans; these have: production, staging"), "{misspelt}");

@@ -70,7 +70,10 @@ impl Report {
             let page = if change.kind == "message" { "logs" } else { "traces" };
             let query = encoded(&change.q);
             let [start, end] = [side.range.start, side.range.end].map(|time| encoded(&time.to_string()));
-            let link = format!("{}/ui/{page}?q={query}&start={start}&end={end}", connection.whole_url());
+            // Without `env` the web UI selects production. `*` stands for all environments.
+            let environment = encoded(connection.environment.as_deref().unwrap_or("*"));
+            let link =
+                format!("{}/ui/{page}?q={query}&env={environment}&start={start}&end={end}", connection.whole_url());
             Line { effect: plain(&change.effect), text: plain(&change.text), link }
         });
         Report { verdict: String::new(), summary, sides: sides.collect(), changes: changes.collect(), has_more: false }

@@ -416,7 +416,13 @@ impl Evaluator {
         let guard =
             |within| QueryGuard::new(clock.clone(), clock.monotonic() + within, is_given_up.clone(), memory.clone());
         let (logs, spans) = (&*self.logs, &*self.spans);
-        let records = StoredRecords { logs, spans, tenant: Some(tenant), guard: &|| guard(self.search_timeout) };
+        let records = StoredRecords {
+            logs,
+            spans,
+            tenant: Some(tenant),
+            environment: None,
+            guard: &|| guard(self.search_timeout),
+        };
         let querier = StoreQuerier { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
         let begun = clock.monotonic();
         let evaluated = rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &querier, &mut |work| {

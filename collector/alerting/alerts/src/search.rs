@@ -7,7 +7,7 @@ use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
 use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, RangeRequest, RuleRequest};
 use executor::{Sequences, SlidingRequest, Windows};
 use logql::RangeResults;
-use model::{Amount, AmountKind, Signal, Value};
+use model::{Amount, AmountKind, Environment, Signal, Value};
 use promql::{Engine, Series, Settings, Steps};
 use record_store::{RecordStore, Snapshot};
 use rules::{Arrivals, LogMetric, Records, SearchRequest, Table, TableCell};
@@ -23,6 +23,8 @@ pub struct StoredRecords<'a> {
     pub spans: &'a RecordStore,
     /// `None` for a tenant that never sent anything.
     pub tenant: Option<TenantId>,
+    /// Limits a preview to one environment. Live rules see all.
+    pub environment: Option<&'a Environment>,
     /// Makes the guard of each search.
     pub guard: &'a (dyn Fn() -> QueryGuard + Sync),
 }
@@ -33,7 +35,7 @@ impl StoredRecords<'_> {
         let (logs, spans) = (RecordStore::new(Signal::Logs), RecordStore::new(Signal::Spans));
         let clock = Arc::new(service::SystemClock::new());
         let guard = || QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(u64::MAX / 2));
-        work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, guard: &guard })
+        work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, environment: None, guard: &guard })
     }
 
     fn snapshot(&self, signal: Signal) -> Snapshot {
@@ -41,7 +43,7 @@ impl StoredRecords<'_> {
             Signal::Logs => self.logs,
             Signal::Spans => self.spans,
         };
-        store.snapshot_of(self.tenant)
+        store.snapshot_of(self.tenant).in_environment(self.environment)
     }
 }
 

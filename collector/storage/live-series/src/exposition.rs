@@ -11,14 +11,14 @@ mod text;
 
 pub(crate) use classic::ClassicRange;
 
-use crate::labels::push_label;
+use crate::labels::{pairs, push_label, unescaped};
 use crate::limits::{NATIVE_SERIES_PER_STEP, SERIES_PER_STEP, STALE_AFTER};
 use crate::native::Growth;
 use crate::series::{Histogram, Series, SeriesValue};
 use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
 use classic::ClassicView;
-use model::PointExemplar;
+use model::{ENVIRONMENT_LABELS, Environment, PointExemplar};
 use parking_lot::Mutex;
 use protobuf::ProtobufWriter;
 use std::sync::Arc;
@@ -80,6 +80,8 @@ pub struct Scrape {
     now: Timestamp,
     /// The time of this scraper's previous scrape. A series that started at 0 since then is shown as 0 once.
     before: Option<Timestamp>,
+    /// Series that name another environment are left out.
+    environment: Option<Environment>,
     /// Families still to be written, the next one last.
     families: Vec<u32>,
     /// How many series of the next family are written already.
@@ -123,7 +125,25 @@ impl Scrape {
             named.sort_unstable_by(|one, other| other.cmp(one));
             named.into_iter().map(|(_, number)| number).collect()
         };
-        Scrape { table, format, now, before, families, written: 0, classic: None, has_header: false, is_done: false }
+        Scrape {
+            table,
+            format,
+            now,
+            before,
+            environment: None,
+            families,
+            written: 0,
+            classic: None,
+            has_header: false,
+            is_done: false,
+        }
+    }
+
+    /// Leaves out the series of other environments. Like a query, it keeps those that name none.
+    #[must_use]
+    pub fn in_environment(mut self, environment: Option<Environment>) -> Scrape {
+        self.environment = environment;
+        self
     }
 
     /// Appends some series; false when all are written.
@@ -166,7 +186,7 @@ impl Scrape {
             let some = family.series.iter().skip(self.written).take(left.div_ceil(cost));
             let count = some.len();
             for series in some.filter_map(|place| table.series.get(*place)) {
-                if !self.is_shown(series) {
+                if !self.is_shown(series) || !self.is_in_environment(&series.labels) {
                     continue;
                 }
                 if !std::mem::replace(&mut self.has_header, true) {
@@ -192,6 +212,12 @@ impl Scrape {
         let is_stale = series.is_repeated && series.seen < self.now.saturating_sub(STALE_AFTER);
         let is_replayed = series.tally.as_ref().is_some_and(|tally| tally.is_replayed);
         series.value != SeriesValue::Ended && !is_stale && !is_replayed
+    }
+
+    fn is_in_environment(&self, labels: &str) -> bool {
+        let Some(Environment(wanted)) = &self.environment else { return true };
+        let named = ENVIRONMENT_LABELS.into_iter().find_map(|label| pairs(labels).find(|(name, _)| *name == label));
+        named.is_none_or(|(_, value)| *unescaped(value) == **wanted)
     }
 
     /// Extends the classic range of a family to its native histograms. `None` when it shows none.
@@ -242,7 +268,8 @@ impl Scrape {
     fn write_end(&self, table: &Table, writer: &mut dyn FamilyWriter) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
         let is_known = |source: &&Source| source.seen >= oldest && !source.labels.is_empty() && !source.info.is_empty();
-        let sources: Vec<&Source> = table.sources.iter().map(|(_, source)| source).filter(is_known).collect();
+        let sources = table.sources.iter().map(|(_, source)| source).filter(is_known);
+        let sources: Vec<&Source> = sources.filter(|source| self.is_in_environment(&source.info)).collect();
         if !sources.is_empty() {
             writer.targets(&sources);
         }

@@ -41,7 +41,11 @@ async fn scrape(State(state): State<QueryState>, access: Access, headers: Header
     let metrics = state.metrics.latest.clone();
     let text_of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("");
     let format = Format::accepted(text_of(ACCEPT.as_str()));
-    let scraper = headers.contains_key(SCRAPER).then(|| format!("{} {}", access.peer().ip(), text_of("user-agent")));
+    let environment = access.environment().cloned();
+    // One Prometheus may have a job for each environment.
+    let job = environment.as_ref().map(|environment| format!("{} ", environment.0)).unwrap_or_default();
+    let scraper =
+        headers.contains_key(SCRAPER).then(|| format!("{} {job}{}", access.peer().ip(), text_of("user-agent")));
     let tenant = state.ingest.tenants().find(access.tenant());
     let (now, memory) = (state.clock.now(), state.pool.text_memory(access.tenant()));
     let write = move |guard: &QueryGuard| {
@@ -52,7 +56,7 @@ async fn scrape(State(state): State<QueryState>, access: Access, headers: Header
             let end = if format == Format::OpenMetrics { "# EOF\n" } else { "" };
             return Ok::<_, ApiError>(text.finish(format.content_type(), end.to_owned()));
         };
-        let mut scrape = metrics.scrape(tenant, format, scraper.as_deref(), now);
+        let mut scrape = metrics.scrape(tenant, format, scraper.as_deref(), now).in_environment(environment);
         while scrape.step(&mut piece) {
             text.piece(|text| text.write_all(&piece))?;
             piece.clear();

@@ -93,8 +93,15 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
     let named = name_of("environment", params.environment.as_deref())?.map(Environment);
     let [logs, spans] = ctx.state.limited_to(named.as_ref().or(ctx.state.environment.as_ref())).snapshots(ctx.tenant);
     let sources = Sources { logs: &logs, spans: &spans, guard: ctx.guard };
-    require_one_environment(sources, &request)?;
+    let start = request.since.unwrap_or(request.at).saturating_sub(ENVIRONMENTS_LOOKBACK);
+    let recent = TimeRange { start, end: request.at };
+    require_one_environment(sources, &request.service, recent)?;
     let mut response = insights::gate(sources, &request)?;
+    let sides = response.compared.iter().flat_map(|compared| &compared.sides);
+    let start = sides.map(|(side, _)| side.range.start).fold(start, Timestamp::min);
+    let sides = response.compared.iter_mut().flat_map(|compared| &mut compared.sides).map(|(side, _)| &mut side.query);
+    let queries = sides.chain(response.changes.iter_mut().map(|change| &mut change.query));
+    add_environment(sources, TimeRange { start, ..recent }, queries);
     let compared_end =
         response.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
     ctx.is_about_times_until(compared_end.unwrap_or(request.at));
@@ -105,15 +112,21 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
 }
 
 /// A version may be healthy in staging and fail in production, so the gate never judges both together.
-fn require_one_environment(sources: Sources<'_>, request: &GateRequest) -> Result<(), ApiError> {
-    let start = request.since.unwrap_or(request.at).saturating_sub(ENVIRONMENTS_LOOKBACK);
-    let known = Environments::of([sources.logs, sources.spans], TimeRange { start, end: request.at }, sources.guard);
-    let names: Vec<&str> = known.of_service(&request.service).map(|environment| &*environment.0).collect();
+fn require_one_environment(sources: Sources<'_>, service: &str, range: TimeRange) -> Result<(), ApiError> {
+    let known = Environments::of([sources.logs, sources.spans], range, sources.guard);
+    let names: Vec<&str> = known.of_service(service).map(|environment| &*environment.0).collect();
     if sources.spans.environment().is_some() || names.len() < 2 {
         return Ok(());
     }
-    let message = format!("{} runs in several environments; choose one of {}", request.service, names.join(", "));
+    let message = format!("{service} runs in several environments; choose one of {}", names.join(", "));
     Err(ApiError::parameter("environment", message))
+}
+
+/// Appends the condition for the environment of the sources, if they have one, so that each query finds what was counted.
+fn add_environment<'q>(sources: Sources<'_>, range: TimeRange, queries: impl IntoIterator<Item = &'q mut String>) {
+    let Some(environment) = sources.spans.environment() else { return };
+    let condition = Environments::of([sources.logs, sources.spans], range, sources.guard).query_of(environment);
+    queries.into_iter().for_each(|query| query.extend([" ", &condition]));
 }
 
 fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {

@@ -13,7 +13,8 @@ fn a_message_from_telemetry_cannot_leave_its_place_in_any_format() {
         "verdict": "worse", "summary": "pay 2 is worse", "changes": [change], "is_final": true, "at": TIME,
         "compared": { "since": TIME, "is_beside": false, "new": side, "old": side },
     }));
-    let report = Report::of_gate(&gate, &Connection { url: "http://h:1".into(), ..Connection::default() });
+    let connection = Connection { url: "http://h:1".into(), environment: Some("eu 1".into()), ..Connection::default() };
+    let report = Report::of_gate(&gate, &connection);
 
     let commands = report.shown(Format::Github);
     assert_eq!(commands.lines().count(), 2, "{commands}");
@@ -22,7 +23,7 @@ fn a_message_from_telemetry_cannot_leave_its_place_in_any_format() {
     // A runner finds commands of the older form anywhere in a line of plain output.
     assert!(!report.shown(Format::Text).contains("##["));
     let item = report.markdown().lines().find(|line| line.starts_with("- ")).unwrap().to_owned();
-    assert!(item.starts_with("- [worse](<http://h:1/ui/logs?q=a%3E%29%20b&"), "{item}");
+    assert!(item.starts_with("- [worse](<http://h:1/ui/logs?q=a%3E%29%20b&env=eu%201&"), "{item}");
     assert_eq!(item.matches('`').count(), 2, "{item}");
     assert_eq!(report.junit("pay").matches("</failure>").count(), 1);
 }

@@ -15,7 +15,7 @@ use api_types::backtest::{CheckedAlert, CheckedRule, RulesCheck};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use grafana_apis::with_series;
-use model::{QueryWatch, TimeRange};
+use model::{QueryWatch, SeriesOfEnvironment, TimeRange};
 use parking_lot::Mutex;
 use promql::{Engine, PromqlError, Query, Settings};
 use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleFile, RuleOutcome};
@@ -115,7 +115,9 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
     let (state, guard) = (&ctx.state, Mutex::new(ctx.guard.later(Duration::ZERO)));
     let guard = || guard.lock().later(Duration::ZERO);
     let (logs, spans) = (&*state.logs.store, &*state.spans.store);
-    let stored = Stored { state, records: StoredRecords { logs, spans, tenant: ctx.tenant, guard: &guard } };
+    let environment = state.environment.as_ref();
+    let stored =
+        Stored { state, records: StoredRecords { logs, spans, tenant: ctx.tenant, environment, guard: &guard } };
     let backtest = Backtest { files: &files, start_ms, end_ms, step_min };
     let (mut outcomes, mut alerts) = (Vec::new(), 0);
     for outcome in backtest.run(params.first, &stored) {
@@ -180,7 +182,7 @@ fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
     }
 }
 
-/// The data of the caller's tenant.
+/// The data of the caller's tenant, in the environment of the request.
 struct Stored<'a> {
     state: &'a QueryState,
     records: StoredRecords<'a>,
@@ -191,7 +193,9 @@ impl Stored<'_> {
     fn lend<T>(&self, work: impl FnOnce(Engine<'_>) -> T) -> Result<T, String> {
         let (limits, settings) = ((self.records.guard)().for_series(), Settings::default());
         let done = with_series(self.state, self.records.tenant, |named| {
-            Ok(work(Engine { source: &named.series, watch: &limits, workers: &limits, settings: &settings }))
+            let environment = self.records.environment;
+            let source = SeriesOfEnvironment { source: &named.series, environment, has_unlabelled: true };
+            Ok(work(Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }))
         });
         done.map_err(|error| ApiError::from(error).into_parts().1)
     }

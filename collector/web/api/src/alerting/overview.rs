@@ -328,7 +328,8 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let (logs, spans) = (&*ctx.state.logs.store, &*ctx.state.spans.store);
     let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
-    let records = StoredRecords { logs, spans, tenant: ctx.tenant, guard: &guard };
+    let records =
+        StoredRecords { logs, spans, tenant: ctx.tenant, environment: ctx.state.environment.as_ref(), guard: &guard };
     let is_wanted = |of: &LabelSet| {
         labels
             .as_ref()

@@ -1,7 +1,7 @@
 //! `GET /api/v1/diff/side` counts what one side of a service did, and `POST /api/v1/diff` compares two such answers. They may
 //! come from different collectors, which need not reach each other.
 
-use super::{changes_of, field_of, name_of, service_of, with_sources};
+use super::{add_environment, changes_of, field_of, name_of, service_of, with_sources};
 use crate::limits::{DIFF_BODY_BYTES_MAX, DIFF_STEPS_MAX, GATE_CHANGES_MAX};
 use api_core::access::Access;
 use api_core::json::range_of;
@@ -60,9 +60,11 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
     let present = ctx.state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let (service, field) = (service_of(params.service.as_deref())?, field_of(params.field.as_deref())?);
-    let side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
+    let mut side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
     ctx.is_about(range);
-    let (profile, effort) = with_sources(ctx, |sources| insights::profile(sources, &side))?;
+    let (profile, effort) = with_sources(ctx, |sources| {
+        insights::profile(sources, &side).inspect(|_| add_environment(sources, range, [&mut side.query]))
+    })?;
     let observations = profile.observations();
     let counted = |count: Count| (count.seen, count.weight);
     let listed = |histogram: Histogram| histogram.into_iter().map(|(value, count)| (value, counted(count))).collect();
