@@ -123,6 +123,7 @@ impl Prepared {
             .book
             .own_url
             .get_or_init(|| if web.ip().is_unspecified() { String::new() } else { format!("{scheme}://{web}") });
+        let queue = beside.queue_address.filter(|_| bridges.queues.is_empty());
         let [caches, queues] = bridges.settings(beside);
         let web = WebApp {
             api: components.api.clone(),
@@ -135,6 +136,7 @@ impl Prepared {
                 otlp_grpc,
                 otlp_http,
                 web,
+                queue,
                 has_tls: environment.tls.is_some(),
                 has_credentials: environment.auth.is_configured(),
             },

@@ -164,6 +164,7 @@ impl WebApp {
                 otlp_grpc: address,
                 otlp_http: address,
                 web: address,
+                queue: None,
                 has_tls: environment.tls.is_some(),
                 has_credentials: environment.auth.is_configured(),
             },

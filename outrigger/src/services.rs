@@ -83,6 +83,7 @@ impl PreparedServices {
             services.collector = Some(prepared.beside(LocalBridges {
                 cache: services.cache_proxy.as_ref().map(cache_proxy::Prepared::neighbour),
                 queue: services.queue_bridge.as_ref().map(queue_bridge::Prepared::neighbour),
+                queue_address: services.queue_bridge.as_ref().map(|bridge| bridge.addresses().http),
             }));
         }
         Ok(services)

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::Check;
 use service::{LocalService, Secret};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 const KEY: &str = "collector.bridges";
@@ -77,7 +78,7 @@ impl BridgesConfig {
             };
             bridges.iter().map(|bridge| (bridge.name.clone(), remote(bridge))).collect()
         };
-        let LocalBridges { cache, queue } = beside;
+        let LocalBridges { cache, queue, .. } = beside;
         [
             BridgesOfKind { named: named(&self.caches), beside: cache },
             BridgesOfKind { named: named(&self.queues), beside: queue },
@@ -92,6 +93,8 @@ pub struct LocalBridges {
     pub cache: Option<LocalService>,
     /// The queue-bridge.
     pub queue: Option<LocalService>,
+    /// Where the queue-bridge listens for applications.
+    pub queue_address: Option<SocketAddr>,
 }
 
 pub(super) fn is_name(name: &str) -> bool {

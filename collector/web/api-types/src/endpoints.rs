@@ -8,5 +8,7 @@ pub struct EndpointUrls {
     pub has_credentials: bool,
     pub otlp_grpc: String,
     pub otlp_http: String,
+    /// The queue-bridge in the same process, if it is the one that the web UI shows.
+    pub queue: Option<String>,
     pub web: String,
 }

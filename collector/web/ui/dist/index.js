@@ -1,1 +1,1 @@
-import{Bt as e,Hn as t,Ht as n,Sr as r,St as i,Tt as a,dn as o,ht as s,yr as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),i(),t(),n(),a(),e(),r(o(s,{}),document.body);
+import{Cr as e,Ct as t,Et as n,Un as r,Ut as i,Vt as a,br as o,fn as s,gt as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,o(`/ui/mark.svg`)),t(),r(),i(),n(),a(),e(s(c,{}),document.body);

@@ -1,48 +1,48 @@
-import{Jn as e,Kn as t,On as n,Tn as r,Un as i,Wn as a,_t as o,an as s,ar as c,bt as l,dn as u,dt as d,gt as f,hn as p,mr as m,vr as h,vt as g,wn as _,wt as v,xr as y,xt as b,yt as x}from"./shared.js";import{t as S}from"./copy-text.js";import{n as C,r as w,t as T}from"./refused2.js";async function E(e){return c(`/ui/endpoints.json`,{},e)}var D=(e,t)=>e.has_credentials?t:``,O=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
+import{En as e,Gn as t,Sr as n,St as r,Tn as i,Tt as a,Wn as o,Yn as s,_t as c,bt as l,fn as u,ft as d,gn as f,hr as p,kn as m,on as h,qn as g,vt as _,xt as v,yr as y,yt as b}from"./shared.js";import{t as x}from"./copy-text.js";import{t as S}from"./endpoints.js";import{n as C,r as w,t as T}from"./refused2.js";var E=(e,t)=>e.has_credentials?t:``,D=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
 export OTEL_SERVICE_NAME=«checkout»
-${D(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
-`)}`,k=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),A=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),j=e=>e.otlp_http.replace(`://`,`://${D(e,`outrigger:TOKEN@`)}`),M=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${D(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
+${E(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
+`)}`,O=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),k=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),A=e=>e.otlp_http.replace(`://`,`://${E(e,`outrigger:TOKEN@`)}`),j=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${E(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
 }'`},{name:`files`,text:e=>`export OUTRIGGER_URL=«${e.web}»
-${D(e,`export OUTRIGGER_TOKEN_FILE=«token.txt»
+${E(e,`export OUTRIGGER_TOKEN_FILE=«token.txt»
 `)}
 outrigger send «app.log app.log.1.gz»
 outrigger send -f «/var/log/nginx/access.log»
-journalctl -f -o json | outrigger send -`},{name:`Go`,text:e=>`${O(e)}
+journalctl -f -o json | outrigger send -`},{name:`Go`,text:e=>`${D(e)}
 go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
 
 exporter, err := autoexport.NewLogExporter(ctx)
 provider := log.NewLoggerProvider(log.WithProcessor(log.NewBatchProcessor(exporter)))
-slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${O(e)}
+slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${D(e)}
 curl -LO https://github.com/open-telemetry/opentelemetry-java-instrumentation/releases/latest/download/opentelemetry-javaagent.jar
-java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${O(e,e.otlp_grpc)}
+java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${D(e,e.otlp_grpc)}
 dotnet add package OpenTelemetry.Extensions.Hosting
 dotnet add package OpenTelemetry.Exporter.OpenTelemetryProtocol
 
-builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${O(e)}export OTEL_LOGS_EXPORTER=otlp
+builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${D(e)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
 node --require @opentelemetry/auto-instrumentations-node/register «server.js»
 
 # An ES module (import) also needs the loader hook, or its spans have no routes:
 node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
-  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${O(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
+  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${D(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
 export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 pip install $(opentelemetry-bootstrap)
-opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${O(e)}
+opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${D(e)}
 cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tracing-subscriber
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
 let provider = SdkLoggerProvider::builder().with_batch_exporter(exporter).build();
 tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).init();`},{name:`Elasticsearch`,collects:!0,text:e=>`# The URL for any client that writes with _bulk:
-«${j(e)}»
+«${A(e)}»
 
-curl «${j(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
+curl «${A(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
   -d '{"log.level": "error", "message": "payment timeout after 30s"}'`},{name:`Envoy`,collects:!0,text:e=>`access_log:
 - name: otlp
   typed_config:
@@ -55,7 +55,7 @@ curl «${j(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
 clusters:
 - name: outrigger
   type: STRICT_DNS
-  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${k(e.otlp_grpc)}», port_value: «${A(e.otlp_grpc)}» } } } } ] } ] }
+  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${O(e.otlp_grpc)}», port_value: «${k(e.otlp_grpc)}» } } } } ] } ] }
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -63,14 +63,14 @@ clusters:
   outputs:
     - name: opentelemetry
       match: '*'
-      host: «${k(e.otlp_http)}»
-      port: «${A(e.otlp_http)}»
+      host: «${O(e.otlp_http)}»
+      port: «${k(e.otlp_http)}»
       logs_uri: /v1/logs${e.has_credentials?`
       header: Authorization Bearer «TOKEN»`:``}${e.otlp_http.startsWith(`https`)?`
       tls: on`:``}`},{name:`Loki`,collects:!0,text:e=>`// Grafana Alloy. Other clients take the same URL.
 loki.write "outrigger" {
   endpoint {
-    url = "«${e.otlp_http}»/loki/api/v1/push"${D(e,`
+    url = "«${e.otlp_http}»/loki/api/v1/push"${E(e,`
     bearer_token = "«TOKEN»"`)}
   }
 }`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
@@ -93,5 +93,5 @@ collector:
   syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [«10.0.0.0/8»] }]
 
 # /etc/rsyslog.d/outrigger.conf
-action(type="omfwd" target="«${k(e.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`},{name:`Zipkin`,collects:!0,text:e=>`# The URL for any Zipkin reporter:
-«${j(e)}»/api/v2/spans`}],N=1e3,P=r({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,files:`Log files`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${_(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,files:`로그 파일`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),F=Date.now();function I(){v(P().title);let r=n(`endpoints`,E),c=n(`received`,async e=>{let[t,n,r]=await Promise.all([o(e),w(e),l(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),_=c.value?g(c.value.ledger):new Map,S=c.value?b(_,c.value.bucket):_,D=[...S.values()].reduce((e,t)=>e+t,0),O=m(null);c.value&&(O.current??=D===0),h(()=>{if(c.value?.bucket.is_read_only){i(a(`/ingest`),`replace`);return}if(D>0&&O.current){i(a(f(S),{since:`15m`}),`replace`);return}let e=setTimeout(c.again,N);return()=>clearTimeout(e)},[c.value,c.error]);let k=M.find(t=>t.name===e(`from`))??M.find(e=>e.name===`curl`),A=c.value?C(x(c.value.ledger.accounts),c.value.refused):[],j=e=>new URL(e).port,I=e=>u(`li`,{children:u(`a`,{href:t({from:e.name}),"aria-current":e===k?`true`:void 0,children:e.name===`files`?P().files:e.name})},e.name);return u(y,{children:[u(`div`,{class:`finding`,children:[u(`h1`,{children:D>0?P().another:P().title}),D===0&&u(`p`,{children:[P().then,` `,P().demo,` `,u(`code`,{children:`outrigger demo`})]})]}),u(`div`,{class:`send`,children:[u(`ul`,{class:`from`,children:[M.filter(e=>!e.collects).map(I),u(`li`,{children:u(`small`,{children:P().already})}),M.filter(e=>e.collects).map(I)]}),u(`section`,{children:[r.error&&u(s,{error:r.error,again:r.again}),r.value&&k&&u(L,{marked:k.text(r.value)}),r.value?.has_credentials&&u(`p`,{class:`remark`,children:[P().credential,` `,u(`code`,{children:`outrigger token new NAME --scope ingest`})]}),u(`div`,{class:`calm`,children:[u(`p`,{children:[u(`span`,{children:[u(`b`,{children:d(_.get(`logs`)??0)}),` `,P().records]}),u(`span`,{children:[u(`b`,{children:d(_.get(`spans`)??_.get(`traces`)??0)}),` `,P().spans]}),r.value&&u(`span`,{children:P().listening(j(r.value.otlp_grpc),j(r.value.otlp_http))})]}),u(`div`,{}),u(`ol`,{children:[u(`li`,{children:[p(F),`, `,P().since]}),u(`li`,{children:p(c.value?.at??F)})]})]}),A.length>0&&u(`div`,{class:`refused`,children:[u(`h2`,{children:[P().refused(A.reduce((e,t)=>e+t.requests,0)),` `,u(`span`,{children:P().mend})]}),u(T,{causes:A})]})]})]})]})}function L({marked:e}){return u(`div`,{class:`query-bar`,children:[u(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?u(`var`,{children:e},t):e)}),u(S,{value:e.replace(/[«»]/g,``)})]})}export{I as default};
+action(type="omfwd" target="«${O(e.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`},{name:`Zipkin`,collects:!0,text:e=>`# The URL for any Zipkin reporter:
+«${A(e)}»/api/v2/spans`}],M=1e3,N=e({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,files:`Log files`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${i(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,files:`로그 파일`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),P=Date.now();function F(){a(N().title);let e=m(`endpoints`,S),i=m(`received`,async e=>{let[t,n,r]=await Promise.all([_(e),w(e),v(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=i.value?b(i.value.ledger):new Map,E=i.value?r(x,i.value.bucket):x,D=[...E.values()].reduce((e,t)=>e+t,0),O=p(null);i.value&&(O.current??=D===0),y(()=>{if(i.value?.bucket.is_read_only){o(t(`/ingest`),`replace`);return}if(D>0&&O.current){o(t(c(E),{since:`15m`}),`replace`);return}let e=setTimeout(i.again,M);return()=>clearTimeout(e)},[i.value,i.error]);let k=j.find(e=>e.name===s(`from`))??j.find(e=>e.name===`curl`),A=i.value?C(l(i.value.ledger.accounts),i.value.refused):[],F=e=>new URL(e).port,L=e=>u(`li`,{children:u(`a`,{href:g({from:e.name}),"aria-current":e===k?`true`:void 0,children:e.name===`files`?N().files:e.name})},e.name);return u(n,{children:[u(`div`,{class:`finding`,children:[u(`h1`,{children:D>0?N().another:N().title}),D===0&&u(`p`,{children:[N().then,` `,N().demo,` `,u(`code`,{children:`outrigger demo`})]})]}),u(`div`,{class:`send`,children:[u(`ul`,{class:`from`,children:[j.filter(e=>!e.collects).map(L),u(`li`,{children:u(`small`,{children:N().already})}),j.filter(e=>e.collects).map(L)]}),u(`section`,{children:[e.error&&u(h,{error:e.error,again:e.again}),e.value&&k&&u(I,{marked:k.text(e.value)}),e.value?.has_credentials&&u(`p`,{class:`remark`,children:[N().credential,` `,u(`code`,{children:`outrigger token new NAME --scope ingest`})]}),u(`div`,{class:`calm`,children:[u(`p`,{children:[u(`span`,{children:[u(`b`,{children:d(x.get(`logs`)??0)}),` `,N().records]}),u(`span`,{children:[u(`b`,{children:d(x.get(`spans`)??x.get(`traces`)??0)}),` `,N().spans]}),e.value&&u(`span`,{children:N().listening(F(e.value.otlp_grpc),F(e.value.otlp_http))})]}),u(`div`,{}),u(`ol`,{children:[u(`li`,{children:[f(P),`, `,N().since]}),u(`li`,{children:f(i.value?.at??P)})]})]}),A.length>0&&u(`div`,{class:`refused`,children:[u(`h2`,{children:[N().refused(A.reduce((e,t)=>e+t.requests,0)),` `,u(`span`,{children:N().mend})]}),u(T,{causes:A})]})]})]})]})}function I({marked:e}){return u(`div`,{class:`query-bar`,children:[u(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?u(`var`,{children:e},t):e)}),u(x,{value:e.replace(/[«»]/g,``)})]})}export{F as default};

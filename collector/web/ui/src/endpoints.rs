@@ -12,6 +12,8 @@ pub struct Endpoints {
     pub otlp_http: SocketAddr,
     /// The API and the web UI.
     pub web: SocketAddr,
+    /// The API of the queue-bridge in this process, unless the web UI shows remote ones.
+    pub queue: Option<SocketAddr>,
     /// Whether all of them speak TLS.
     pub has_tls: bool,
     /// Whether callers need a token or a certificate.
@@ -34,6 +36,7 @@ impl Endpoints {
             otlp_grpc: url(self.otlp_grpc),
             otlp_http: url(self.otlp_http),
             web: url(self.web),
+            queue: self.queue.map(url),
             has_credentials: self.has_credentials,
         }
     }

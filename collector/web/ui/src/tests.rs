@@ -4,7 +4,14 @@ use http_body_util::BodyExt;
 
 fn endpoints() -> Endpoints {
     let at = |port| std::net::SocketAddr::from(([127, 0, 0, 1], port));
-    Endpoints { otlp_grpc: at(4317), otlp_http: at(4318), web: at(7070), has_tls: false, has_credentials: true }
+    Endpoints {
+        otlp_grpc: at(4317),
+        otlp_http: at(4318),
+        web: at(7070),
+        queue: None,
+        has_tls: false,
+        has_credentials: true,
+    }
 }
 
 fn ask(path: &str, headers: &[(&str, &str)]) -> Option<Response<ResponseBody>> {

@@ -2,7 +2,14 @@ use super::*;
 
 fn endpoints(ip: &str, has_tls: bool) -> Endpoints {
     let at = |port| SocketAddr::new(ip.parse().unwrap(), port);
-    Endpoints { otlp_grpc: at(14317), otlp_http: at(14318), web: at(17070), has_tls, has_credentials: false }
+    Endpoints {
+        otlp_grpc: at(14317),
+        otlp_http: at(14318),
+        web: at(17070),
+        queue: Some(at(17072)),
+        has_tls,
+        has_credentials: false,
+    }
 }
 
 #[track_caller]
@@ -20,6 +27,7 @@ fn senders_are_reported_the_ports_that_are_open() {
 fn a_listener_on_all_addresses_is_named_as_the_reader_reached_it() {
     check(endpoints("0.0.0.0", false), Some("telemetry.example:17070"), "http://telemetry.example:14318");
     check(endpoints("0.0.0.0", false), None, "http://0.0.0.0:14318");
+    assert_eq!(endpoints("0.0.0.0", false).shown(Some("shop:17070")).queue.unwrap(), "http://shop:17072");
 }
 
 #[test]

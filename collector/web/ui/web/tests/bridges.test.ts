@@ -62,6 +62,7 @@ test('an unused cache and an empty queue say what to do', async () => {
   ] as const) {
     const { page, context, troubles } = await open(browser, path);
     await page.locator('pre', { hasText: command }).waitFor();
+    if (path === '/ui/queues') await page.getByText(`itself, at ${QUEUE}.`).waitFor();
     expect(await accessibility(page), path).toEqual([]);
     expect(troubles).toEqual([]);
     await context.close();

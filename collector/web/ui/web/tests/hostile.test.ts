@@ -2,7 +2,7 @@
 // none of them does anything on any page.
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { launch, open, OTLP, WEB } from './browser';
+import { accessibility, launch, open, OTLP, WEB } from './browser';
 import { PAYLOADS } from './payloads';
 import { pairs, send } from './shop.mjs';
 
@@ -162,6 +162,7 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
       }
     });
     await page.locator('.groups > tbody:last-child .group-detail').waitFor();
+    expect(await accessibility(page), path).toEqual([]);
   }
   await look('/ui/ingest?since=5m', '.senders tbody tr');
   expect(await page.locator('.causes ul li').count()).toBeGreaterThan(3);

@@ -5,6 +5,8 @@ export interface Endpoints {
   otlp_grpc: string;
   otlp_http: string;
   web: string;
+  /** The queue-bridge in the same process; null where the web UI shows remote ones. */
+  queue: string | null;
   /** Whether senders need a token. */
   has_credentials: boolean;
 }

@@ -10,6 +10,7 @@ import { change, hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import type { Params } from '../api/client';
 import { sought } from './linked-row';
+import { legible } from './message';
 import { TimePicker } from './time-picker';
 import './groups.css';
 
@@ -66,7 +67,7 @@ export function Filter({ name, label, values }: { name: string; label: string; v
         <option value="">{text().all}</option>
         {[...seen].sort().map((value) => (
           <option key={value} value={value}>
-            {value}
+            {legible(value)}
           </option>
         ))}
       </select>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bodyText, pieces } from './message';
+import { bodyText, legible, pieces } from './message';
 
 const dark = (text: string) =>
   pieces(text)
@@ -39,3 +39,8 @@ test('a text of any form is parted in time that grows with its length', () => {
   }
   // In time that grows with its square each of them would take minutes.
 }, 20_000);
+
+test('a name without a visible character is spelled out', () => {
+  expect(['', ' cart', '결제'].map(legible)).toEqual(['', ' cart', '결제']);
+  expect([' '.repeat(500), '\u2066\0'].map(legible)).toEqual(['"␣␣␣␣…"', '"\\u{2066}\\u{0}"']);
+});

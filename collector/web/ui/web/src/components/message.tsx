@@ -11,10 +11,22 @@ const BETWEEN = /\p{L}+(?=[.:_-]\p{N})/uy;
 const MARKED_MAX = 20_000;
 /** What a list shows of a text; the rest is in the opened record. */
 const LINE_MAX = 1000;
+const VISIBLE = /[^\s\p{Cc}\p{Default_Ignorable_Code_Point}]/u;
+/** Invisible characters of a name that are spelled out. */
+const SPELLED_MAX = 4;
 
 /** Colours of terminals say nothing here. In a pattern their digits may vary, and stand as a placeholder or an ellipsis. */
 export function plain(text: string): string {
   return text.replace(/\u001b\[(?:[\d;]|<_>|…)*[A-Za-z]?/g, '');
+}
+
+/** Quotes a name that has no visible character, and spells out its start, so that a link with it can be seen and read aloud. */
+export function legible(name: string): string {
+  if (name === '' || VISIBLE.test(name)) return name;
+  const spelled = [...name.slice(0, SPELLED_MAX)]
+    .map((sign) => (sign === ' ' ? '␣' : `\\u{${sign.codePointAt(0)?.toString(16)}}`))
+    .join('');
+  return `"${spelled}${name.length > SPELLED_MAX ? '…' : ''}"`;
 }
 
 /** Any body as one line of text. */

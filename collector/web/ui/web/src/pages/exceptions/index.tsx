@@ -7,10 +7,10 @@ import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { CopyText } from '../../components/copy-text';
 import { ErrorNotice, PartialNotice } from '../../components/error-notice';
-import { firstLine, toService } from '../../components/finding-text';
+import { firstLine } from '../../components/finding-text';
 import { Filter, Filters, GroupTable, useGroups, type Column } from '../../components/groups';
-import { plain } from '../../components/message';
-import { colourOf } from '../../components/services';
+import { legible, plain } from '../../components/message';
+import { ServiceLink } from '../../components/service-link';
 import { Line } from '../../components/sparkline';
 import { StackTrace } from '../../components/stack-trace';
 import { text } from './texts';
@@ -82,7 +82,7 @@ function Title({ group: { type, frame, example, is_new } }: { group: Group }) {
   return (
     <>
       {is_new && <b class="bad">{text().isNew} </b>}
-      <b>{type || text().untyped}</b>{' '}
+      <b>{legible(type) || text().untyped}</b>{' '}
       {frame && `${placeOf({ ...frame, file: frame.file.split(/[/\\]/).at(-1) ?? '' })} `}
       {example.message && <span class="wide">· {firstLine(example.message)}</span>}
     </>
@@ -90,15 +90,7 @@ function Title({ group: { type, frame, example, is_new } }: { group: Group }) {
 }
 
 const columns = (): Column<Group>[] => [
-  {
-    name: text().service,
-    look: 'wide',
-    cell: ({ service }) => (
-      <a class={colourOf(service)} href={toService(service)} title={service}>
-        {service}
-      </a>
-    ),
-  },
+  { name: text().service, look: 'wide', cell: ({ service }) => <ServiceLink service={service} /> },
   { name: text().count, look: 'number', cell: (group) => <b>{count(group.count)}</b> },
   { name: text().trend, look: 'wide', cell: ({ trend, is_new }) => <Line values={trend} tone={is_new ? 'bad' : ''} /> },
   { name: text().first, look: 'widest', cell: firstSeen },

@@ -9,7 +9,7 @@ import { reasonText, type Instance } from '../../components/instances';
 import { at, ticks } from '../../components/scale';
 import { coloursAmong } from '../../components/services';
 import { lineOf, Requests } from '../../components/sparkline';
-import { toService } from '../../components/finding-text';
+import { ServiceLink } from '../../components/service-link';
 import { firedAt, type Lane, type Rung } from './calls';
 import { text } from './texts';
 
@@ -38,9 +38,7 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts,
         {readings.length > 0 && <Readings fault={fault} readings={readings} drawn={drawn} />}
         {lanes.map(({ service, series, part }, index) => (
           <li key={service}>
-            <a class={colourOf(service)} href={toService(service)} title={service}>
-              {service}
-            </a>
+            <ServiceLink service={service} colour={colourOf(service)} />
             <Requests series={series} hasOwnScale={index === 0} />
             {part ? <b>{share(part)}</b> : <span>{part}</span>}
           </li>

@@ -6,6 +6,7 @@ import { useLoad, type Loaded } from '../../frame/load';
 import { hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../components/bridge-choice';
+import { endpoints } from '../../components/endpoints';
 import { ErrorNotice } from '../../components/error-notice';
 import { sought } from '../../components/linked-row';
 import '../../components/bridges.css';
@@ -94,6 +95,7 @@ const addressOf = ({ topic, subscription }: Row) => hrefWith({ topic: topic.name
 /** The example goes through the collector, since only its address is known to work from here. */
 function Empty({ queue }: { queue: string }) {
   const url = location.origin + withPrefix(`/api/v1/queues/${queue}/topics/orders/messages`);
+  const { value, isLoading } = useLoad('endpoints', endpoints);
   return (
     <>
       <div class="finding">
@@ -103,7 +105,7 @@ function Empty({ queue }: { queue: string }) {
       <pre class="settings" tabIndex={0}>
         {`curl ${url} -H 'content-type: text/plain' -d hello`}
       </pre>
-      <p class="remark">{text().applications}</p>
+      {!isLoading && <p class="remark">{value?.queue ? text().applicationsAt(value.queue) : text().applications}</p>}
     </>
   );
 }

@@ -11,6 +11,7 @@ export const text = texts({
     emptyThen: 'Publish a message to create a topic:',
     dead: letters,
     deadOf: (subscription: string, topic: string) => `in topic ${topic}, subscription ${subscription}`,
+    applicationsAt: (url: string) => `Applications publish to the queue-bridge itself, at ${url}.`,
     applications: 'Applications publish to the queue-bridge itself, at the address in queue.http.listen.',
     isStuck: (subscription: string) => `${subscription} is stuck`,
     stuckThen: (number: string, topic: string, age: string) =>
@@ -95,6 +96,7 @@ export const text = texts({
     emptyThen: '메시지를 발행하면 토픽이 생성됩니다:',
     dead: (number: string) => `데드 레터 ${number}건`,
     deadOf: (subscription: string, topic: string) => `토픽 ${topic}, 구독 ${subscription}`,
+    applicationsAt: (url: string) => `애플리케이션은 queue-bridge(${url})에 직접 발행합니다.`,
     applications: '애플리케이션은 queue.http.listen에 설정된 주소로 queue-bridge에 직접 발행합니다.',
     isStuck: (subscription: string) => `${subscription} 구독의 처리가 멈췄습니다`,
     stuckThen: (number: string, topic: string, age: string) =>

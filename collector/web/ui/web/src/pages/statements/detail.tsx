@@ -4,9 +4,9 @@ import { count } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
-import { took, toService } from '../../components/finding-text';
+import { took } from '../../components/finding-text';
 import { and } from '../../components/query-syntax';
-import { colourOf } from '../../components/services';
+import { ServiceLink } from '../../components/service-link';
 import { text } from './texts';
 
 export type Statement = Schemas['Statements']['statements'][number];
@@ -54,10 +54,7 @@ function Callers({ callers }: Pick<Statement, 'callers'>) {
         {callers.map(({ service, operation, requests, calls_p50, calls_p90, is_n_plus_one }) => (
           <tr key={`${service} ${operation}`}>
             <td>
-              <a class={colourOf(service)} href={toService(service)}>
-                {service}
-              </a>{' '}
-              {operation || text().rare} {is_n_plus_one && <b class="odd">N+1</b>}
+              <ServiceLink service={service} /> {operation || text().rare} {is_n_plus_one && <b class="odd">N+1</b>}
             </td>
             <td>{count(requests)}</td>
             <td>{count(calls_p50)}</td>

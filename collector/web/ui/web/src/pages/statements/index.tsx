@@ -7,6 +7,7 @@ import { useTitle } from '../../frame/title';
 import { ErrorNotice, PartialNotice } from '../../components/error-notice';
 import { took } from '../../components/finding-text';
 import { Filter, Filters, GroupTable, useGroups, type Column } from '../../components/groups';
+import { legible } from '../../components/message';
 import { callsOf } from '../../components/spans';
 import { briefly } from '../../components/statement';
 import { Detail, type Statement } from './detail';
@@ -82,7 +83,7 @@ function Title({ statement }: { statement: Statement }) {
           N+1{' '}
         </b>
       )}
-      <code>{briefly(statement.text) || '–'}</code>
+      <code>{legible(briefly(statement.text)) || '–'}</code>
     </>
   );
 }
