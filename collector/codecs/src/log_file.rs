@@ -18,7 +18,7 @@ mod origin;
 pub use origin::Origin;
 
 use crate::limits::LINE_BYTES_MAX;
-use crate::log_line::LineReader;
+use crate::log_line::{LineReader, crash};
 use crate::protobuf::text;
 use crate::translation::RequestBuilder;
 use basics::Timestamp;
@@ -77,6 +77,8 @@ struct Lane {
     pieces: Option<(Entry, u64)>,
     /// The record that further lines may continue.
     pending: Option<(Entry, u64, Trace)>,
+    /// The few lines after it that are part of its exception's message only if a frame follows them.
+    doubtful: Vec<(Entry, u64)>,
     /// It has had a line since the last call of [`LogFile::flush_quiet`].
     is_busy: bool,
 }
@@ -186,11 +188,12 @@ impl LogFile {
             && !entry.text.starts_with([' ', '\t'])
             && json::members(&entry.text, &mut |_, _| ()).is_some();
         let lane = entry.lane();
-        if let Some((pending, _, trace)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.as_mut())
+        if let Some(Lane { pending: Some((pending, _, trace)), doubtful, .. }) = self.lanes.get_mut(lane)
             && !is_whole
             && own_time.is_none()
             && pending.has_writer_of(&entry)
-            && pending.text.len() + entry.text.len() < LINE_BYTES_MAX
+            && doubtful.iter().fold(pending.text.len(), |sum, (line, _)| sum + line.text.len() + 1) + entry.text.len()
+                < LINE_BYTES_MAX
         {
             let mut is_problem = || {
                 let level = self
@@ -200,9 +203,20 @@ impl LogFile {
                 level.map_or_else(|| pending.text.contains("Error"), |level| level >= Level::Warn.lowest().0)
             };
             if trace.is_continued_by(&entry.text, &mut is_problem) {
-                pending.text.extend(["\n", &entry.text]);
-                return *trace = trace.after(&entry.text);
+                let is_printed = matches!(trace, Trace::Printed { .. });
+                if crash::is_frame(&entry.text) || (!is_printed && doubtful.is_empty()) {
+                    doubtful.drain(..).for_each(|(line, _)| pending.text.extend(["\n", &line.text]));
+                    pending.text.extend(["\n", &entry.text]);
+                    return *trace = trace.after(&entry.text);
+                }
+                if is_printed {
+                    *trace = trace.after(&entry.text);
+                    return doubtful.push((entry, offset));
+                }
             }
+        }
+        if self.add_doubtful(lane, out) {
+            return self.add(entry, offset, out);
         }
         if entry.text.trim().is_empty() {
             return;
@@ -219,7 +233,17 @@ impl LogFile {
         }
     }
 
+    /// Adds the doubtful lines as ordinary ones, because no frame has followed them. False without any.
+    fn add_doubtful(&mut self, lane: usize, out: &mut RequestBuilder) -> bool {
+        let lane = self.lanes.get_mut(lane).filter(|lane| !lane.doubtful.is_empty());
+        let Some(Lane { pending: Some((.., trace)), doubtful, .. }) = lane else { return false };
+        *trace = Trace::Frames;
+        std::mem::take(doubtful).into_iter().for_each(|(entry, offset)| self.add(entry, offset, out));
+        true
+    }
+
     fn write_pending(&mut self, lane: usize, out: &mut RequestBuilder) {
+        while self.add_doubtful(lane, out) {}
         let Some((mut entry, ..)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.take()) else { return };
         // An object that is printed over several lines has its time only as a whole.
         if entry.text.starts_with("{\n") {

@@ -10,7 +10,7 @@ const NODE_PREAMBLE_LINES: u8 = 4;
 /// The further lines that the message of an uncaught exception may have. Ruby prints no frames after an error at the top level.
 const MESSAGE_LINES: u8 = 16;
 const RUBY_MESSAGE_LINES: u8 = 3;
-/// The same for `printStackTrace` of Java. They are few, because a program may print an exception without its frames.
+/// The same for `printStackTrace` of Java. They count only if a frame follows, since a program may print an exception without any.
 const PRINTED_MESSAGE_LINES: u8 = 3;
 
 /// Lines that only occur within a stack trace.

@@ -57,6 +57,14 @@ fn an_exception_has_its_own_type_and_the_first_line_of_its_message() {
 }
 
 #[test]
+fn the_lines_after_an_exception_without_frames_are_records_of_their_own() {
+    for count in 0..6 {
+        let text = format!("java.net.ConnectException: Connection refused\n{}", "trying again\n".repeat(count));
+        assert_eq!(read("/a.log", &text, 7).len(), 1 + count, "{text}");
+    }
+}
+
+#[test]
 fn a_message_of_several_lines_stays_with_its_stack_trace() {
     for (crash, kind) in [
         ("Exception in thread \"main\" a.Refused: no\ncard\n\tat A.main(A.java:1)", "a.Refused"),
