@@ -23,6 +23,9 @@ const MESSAGE_BYTES_MAX: usize = 2_000;
 const STACK_BYTES_MAX: usize = 64 * 1_024;
 /// Most names of spans that a group keeps.
 const OPERATIONS_MAX: usize = 17;
+/// The most memory of a report while those of a slice are grouped. It is reserved for this many at a time.
+const ALIKE_BYTES: u64 = 320;
+const ALIKE_STEP: u64 = 64;
 
 /// One report of an exception.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +75,9 @@ impl ExceptionExample {
         (self.trace_id.is_some(), self.time)
     }
 }
+
+/// The time and the row of each report, by the index of its stream and its texts.
+type Alike<'a> = HashMap<(u32, [&'a str; 3]), Vec<(i64, usize)>, TextHash>;
 
 /// What is noted about each group besides its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,13 +130,18 @@ impl Accumulator for Reader {
             return Ok(());
         }
         // A sender repeats its exceptions, and each distinct one is parsed once.
-        let mut alike: HashMap<(u32, [&str; 3]), Vec<(i64, usize)>, TextHash> = HashMap::default();
+        let mut alike = Alike::default();
+        let (mut memory, mut count) = (guard.reserve(0)?, 0);
         let attributes = events.is_none().then(|| TextAttributes::of(batch, KEYS));
         for row in rows {
             let logged = attributes.as_ref().map(|attributes| (None, attributes.texts(row)));
             let recorded = events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in);
             for (time, texts) in logged.into_iter().chain(recorded) {
                 guard.spend(texts[2].len())?;
+                count += 1;
+                if count * ALIKE_BYTES > memory.bytes() {
+                    memory.absorb(guard.reserve(ALIKE_STEP * ALIKE_BYTES)?);
+                }
                 alike.entry((streams[row], texts)).or_default().push((time.unwrap_or(times[row]), row));
             }
         }

@@ -8,7 +8,7 @@ use super::incidents::{Finding, Found, begin_together};
 use super::measured::{count_matches, counted};
 use super::query_text::{of_service, one_of};
 use super::{FindingsSources, Inquiry, NewPattern, QUIET_CASES, QUIET_MIN, observations};
-use crate::exceptions::{ExceptionGroup, ExceptionsRequest, Noted, exceptions_since, short_type};
+use crate::exceptions::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, Noted, exceptions_since, short_type};
 use basics::Timestamp;
 use executor::QueryError;
 use model::{Signal, TimeRange};
@@ -41,11 +41,16 @@ pub(super) fn add(
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
     for group in groups.into_iter().take(GROUPS_MAX) {
-        let of_service = ExceptionsRequest { service: Some(group.service.clone()), ..request };
-        let noted = Noted::FailedOperations;
-        let again = exceptions_since([sources.logs, sources.spans], &of_service, start, noted, inquiry.guard)?;
-        let is_usable = inquiry.count(0, again.cut_short, again.work);
-        let Some(group) = again.groups.iter().find(|one| is_usable && one.id == group.id) else { continue };
+        let mut again = ExceptionsResult::default();
+        if group.spans_query.is_some() {
+            let own = ExceptionsRequest { service: Some(group.service.clone()), ..request };
+            again =
+                exceptions_since([sources.logs, sources.spans], &own, start, Noted::FailedOperations, inquiry.guard)?;
+        }
+        if !inquiry.count(0, again.cut_short, again.work) {
+            continue;
+        }
+        let group = again.groups.iter().find(|one| one.id == group.id).unwrap_or(group);
         let finding = match (&group.logs_query, &group.spans_query) {
             (_, Some(query)) if !group.failed_operations.is_empty() => of_spans(inquiry, evidence, group, query)?,
             (Some(query), _) => of_logs(inquiry, sources, group, query)?,

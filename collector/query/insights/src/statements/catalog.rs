@@ -89,19 +89,20 @@ impl Catalog {
         }
         let (text, database) = (cut(texts[text_key]), columns.databases.texts(row).map(cut));
         self.key.clear();
+        self.key.push(is_cut(text).into());
         push_without_numbers(&mut self.key, text);
         for name in database {
             self.key.push(0xff);
             self.key.extend_from_slice(name.as_bytes());
         }
-        let number = match self.by_sent.get(&*self.key).filter(|_| !is_cut(text)) {
+        let number = match self.by_sent.get(&*self.key) {
             Some(number) => *number,
             None => {
                 guard.spend(8 * self.key.len())?;
                 let number = self.add(text, database, held)?;
                 // A number in a quoted name is no value, so statements that differ in it must stay apart.
                 let has_number = number.is_some_and(|number| numbers_in(&self.entries[number].text).next().is_some());
-                if self.remembered_bytes < REMEMBERED_BYTES_MAX && !has_number && !is_cut(text) {
+                if self.remembered_bytes < REMEMBERED_BYTES_MAX && !has_number {
                     held.take(ENTRY_BYTES + self.key.len() as u64)?;
                     self.remembered_bytes += 64 + self.key.len();
                     self.by_sent.insert(self.key.as_slice().into(), number);

@@ -56,6 +56,14 @@ fn statements_are_ranked_by_their_total_time_and_each_search_finds_their_calls()
 }
 
 #[test]
+fn statements_that_differ_in_a_number_within_a_quoted_name_stay_apart() {
+    let of_table = |id: u8, second| run(id, id.into(), 1, &format!("SELECT a FROM \"shard {id}\" WHERE b = {second}"));
+    let scene =
+        Scene::of(10, |second| vec![request("shop", "GET /books", 90), of_table(2, second), of_table(3, second)]);
+    assert_eq!(listed(&scene).iter().map(|one| one.figures.requests).collect::<Vec<_>>(), [10, 10]);
+}
+
+#[test]
 fn a_query_in_a_loop_is_marked_at_its_operation_although_it_has_always_been_there() {
     let scene = Scene::of(60, |_| {
         let find = |id: u8| run(id, id.into(), 1, &format!("SELECT name FROM authors WHERE id = {id}"));
