@@ -173,6 +173,9 @@ mod suite_proofs {
         // Each link finds records.
         for link in printed.lines().filter_map(|line| line.split_once("/ui/")).map(|(_, link)| link) {
             let target = link.replace("traces?", "spans/search?").replace("logs?", "logs/search?");
+            // The gate was given no environment, so the link selects all. The API has no selector and searches all anyway.
+            let (before, after) = target.split_once("&env=%2A").expect(link);
+            let target = format!("{before}{after}");
             let found = get(fleet.process.web, &format!("/api/v1/{target}"), DEADLINE).unwrap().json().unwrap();
             assert!(found["records"][0].is_object(), "{link}: {found}");
         }
