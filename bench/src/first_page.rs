@@ -42,8 +42,8 @@ const LEAD: Duration = Duration::from_secs(300);
 const INCIDENT: Duration = Duration::from_secs(1_200);
 /// A figure is the median of this many rounds.
 const ROUNDS: usize = 9;
-/// How long a collector is left idle, which covers several background checks for findings.
-const IDLE: Duration = Duration::from_secs(60);
+/// How long a collector is left idle. On this store, its background checks for findings are about a minute apart.
+const IDLE: Duration = Duration::from_secs(360);
 /// The system counts processor time in steps of 10 ms, so a round repeats a query that takes less than this.
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
