@@ -63,6 +63,11 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} cannot publish to the bucket; its newest data is on one disk only" }
+      - alert: OutriggerClickHouseWriterStuck
+        expr: outrigger_clickhouse_lag_seconds > 60
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} cannot write to ClickHouse; senders are refused once its write-ahead log is full" }
       - alert: OutriggerPartsUnpublished
         expr: outrigger_unpublished_bytes{kind="parts"} > 0 and deriv(outrigger_unpublished_bytes{kind="parts"}[10m]) >= 0
         for: 30m

@@ -3,6 +3,7 @@
 mod bridges;
 mod bucket;
 mod chats;
+mod clickhouse;
 mod forward;
 mod mask;
 mod quotas;
@@ -14,6 +15,7 @@ mod syslog;
 pub use self::bucket::BucketConfig;
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub use chats::ChatConfig;
+pub use clickhouse::ClickHouseConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
 pub use mask::{
@@ -56,6 +58,8 @@ pub struct CollectorConfig {
     pub bridges: BridgesConfig,
     /// An object store that keeps a copy of all data, and lets collectors query each other's data.
     pub bucket: Option<BucketConfig>,
+    /// A ClickHouse database that stores the logs and spans of several collectors (preview).
+    pub clickhouse: Option<ClickHouseConfig>,
     /// Other OTLP endpoints that get a copy of incoming telemetry: a central Outrigger, a Collector, or a distributed
     /// store.
     pub forward: Vec<ForwardConfig>,
@@ -296,6 +300,11 @@ impl CollectorConfig {
         }
         self.bridges.check(check);
         self.bucket.iter().for_each(|bucket| bucket.check(check));
+        self.clickhouse.iter().for_each(|clickhouse| clickhouse.check(check));
+        if self.bucket.is_some() && self.clickhouse.is_some() {
+            let keys = ["collector.clickhouse.url", "collector.bucket.url"];
+            check.refuse(&keys, "records cannot be stored in both ClickHouse and a bucket", "one of the two");
+        }
         self.sign_in.check(check);
         self.quotas.check(check);
         self.mask.check(check);

@@ -59,6 +59,19 @@ pub enum CollectorError {
     /// The token or TLS files of a destination in `collector.forward` cannot be read.
     #[error(transparent)]
     Forward(#[from] forwarder::DestinationError),
+    /// ClickHouse cannot be used.
+    #[error(transparent)]
+    ClickHouse(#[from] clickhouse_writer::WriterError),
+    /// The data directory has used ClickHouse, and the configuration names none.
+    #[error(
+        "the logs and spans of {} are in ClickHouse; set collector.clickhouse.url, or delete its directory `clickhouse` to go on \
+         without them",
+        data_dir.display()
+    )]
+    NoClickHouse {
+        /// The directory.
+        data_dir: std::path::PathBuf,
+    },
     /// The bucket cannot be used.
     #[error(transparent)]
     Bucket(#[from] bucket::BucketError),
@@ -158,6 +171,8 @@ impl CollectorError {
             | CollectorError::LogBehindStore { .. }
             | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
             CollectorError::Forward(_) | CollectorError::Mask(_) => ErrorClass::Invalid,
+            CollectorError::ClickHouse(error) => error.class(),
+            CollectorError::NoClickHouse { .. } => ErrorClass::Invalid,
             CollectorError::Bucket(error) => error.class(),
             CollectorError::Publish(error) => error.class(),
             CollectorError::Renamed { .. } | CollectorError::Name { .. } => ErrorClass::Invalid,

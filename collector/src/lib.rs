@@ -11,6 +11,7 @@
 mod access;
 mod apps;
 mod bucket;
+mod clickhouse;
 pub mod client;
 mod components;
 mod config;
@@ -31,11 +32,11 @@ pub use alerts::rule_files::{RulesReport, check_rules};
 pub use alerts::{AlertReceiver, Matcher};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
-    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig,
-    ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig, MaskExceptionsConfig, MaskPreset,
-    MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig,
-    RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig, StorageConfig, SyslogConfig, SyslogProtocol,
-    TenantRetentionConfig, WalConfig,
+    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DropRuleConfig,
+    DropSignal, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig,
+    MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig,
+    QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig,
+    StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig, WalConfig,
 };
 pub use error::CollectorError;
 pub use incident::{IncidentSummary, read_incident};
@@ -49,6 +50,11 @@ pub use read_only::{BucketReader, PreparedReader};
 pub use record_store::{PartId, RebuildReport, StoreCheck};
 pub use replication::{Adopted, Fetched};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
+
+/// The SQL that creates the tables in ClickHouse.
+pub mod clickhouse_schema {
+    pub use clickhouse_store::{Deployment, is_identifier, schema};
+}
 
 #[cfg(test)]
 mod tests;

@@ -2,11 +2,12 @@
 //!
 //! Start: bind the ports, find the end of the log, start the threads, serve the ports. From then on requests are
 //! accepted, while the entries of the previous run are replayed. Stop: readiness, listeners, admission, log, store,
-//! publisher.
+//! the writers of ClickHouse, publisher.
 
 use crate::apps::WebApp;
 use crate::bucket::adopt::AdoptedCollectors;
 use crate::bucket::{BucketUse, OpenBucket, deletes, follow, publish};
+use crate::clickhouse::InClickHouse;
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
 use crate::error::CollectorError;
@@ -38,6 +39,7 @@ pub struct Prepared {
     scraper: Scraper,
     sign_in: SignIn,
     bucket: Option<InBucket>,
+    clickhouse: Option<InClickHouse>,
 }
 
 /// What a collector has besides when it shares a bucket.
@@ -62,6 +64,7 @@ pub struct Collector {
     addresses: Addresses,
     own_endpoint: String,
     adopted: Option<AdoptedCollectors>,
+    clickhouse: Option<InClickHouse>,
 }
 
 impl Prepared {
@@ -101,7 +104,18 @@ impl Prepared {
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared { components, threads, bound, environment, bridges, beside, scraper, sign_in, bucket } = self;
+        let Prepared {
+            components,
+            threads,
+            bound,
+            environment,
+            bridges,
+            beside,
+            scraper,
+            sign_in,
+            bucket,
+            mut clickhouse,
+        } = self;
         let Environment { budget, health, registry, .. } = &environment;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
@@ -156,6 +170,10 @@ impl Prepared {
             watch.spawn("deletes", deletes::apply(&open.bucket, folder, &components, watch_shutdown.clone()));
             components.publisher.iter().for_each(|publisher| metrics::show_publisher(registry, publisher.clone()));
         }
+        if let Some(clickhouse) = &mut clickhouse {
+            metrics::show_clickhouse(registry, clickhouse.stats(), environment.clock.clone());
+            clickhouse.start();
+        }
         let own = OwnMetrics {
             registry: registry.clone(),
             fleet: components.metrics.fleet.clone(),
@@ -181,6 +199,7 @@ impl Prepared {
             addresses,
             own_endpoint,
             adopted,
+            clickhouse,
         }
     }
 }
@@ -215,6 +234,7 @@ impl Collector {
             return Err(CollectorError::HalfRestored { data_dir: environment.data_dir.clone() });
         }
         log_recovery(&workers.recovery);
+        let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &components, &environment).await?;
         let mut follower = None;
         if let Some((folder, open)) = &place {
             let settings = publish::settings_of(&open.config, publish::retention_of(config));
@@ -240,6 +260,7 @@ impl Collector {
             beside: LocalBridges::default(),
             sign_in,
             bucket,
+            clickhouse,
         })
     }
 
@@ -285,6 +306,9 @@ impl Collector {
         late.extend(self.threads.stop_forwarders(left().mul_f32(0.2)).await);
         late.extend(self.threads.stop_log(&self.components, left().mul_f32(0.7)).await);
         late.extend(self.threads.stop_store(&self.components, left().mul_f32(0.7)).await);
+        if let Some(clickhouse) = &self.clickhouse {
+            late.extend(clickhouse.stop(left().mul_f32(0.6)).await);
+        }
         let Some(adopted) = &self.adopted else {
             late.extend(self.threads.stop_parts(left()).await);
             return late;

@@ -8,6 +8,7 @@ use crate::components::{MetricComponents, RecordComponents};
 use alerts::AlertReceivers;
 use basics::Clock;
 use bucket::Operation;
+use clickhouse_writer::WriterStats;
 use forwarder::ForwardRoute;
 use pipeline::{AccountView, Ingest, Telemetry, TelemetryLog};
 use record_store::RecordStore;
@@ -92,6 +93,12 @@ pub enum Metric {
     FleetFurtherWriterPoints,
     /// Fleet: records that were counted as `(other)`.
     FleetOtherRecords,
+    /// Records stored in ClickHouse.
+    ClickHouseRecords,
+    /// Failed attempts to store there.
+    ClickHouseFailures,
+    /// How far ClickHouse is behind the write-ahead log.
+    ClickHouseLagSeconds,
     /// Forwarded requests, by outcome.
     ForwardedRequests,
     /// Requests waiting to be forwarded.
@@ -134,7 +141,7 @@ pub enum Metric {
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 55] = [
+    pub const ALL: [Metric; 58] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -171,6 +178,9 @@ impl Metric {
         Metric::FleetLeftOutPoints,
         Metric::FleetFurtherWriterPoints,
         Metric::FleetOtherRecords,
+        Metric::ClickHouseRecords,
+        Metric::ClickHouseFailures,
+        Metric::ClickHouseLagSeconds,
         Metric::ForwardedRequests,
         Metric::ForwardWaitingRequests,
         Metric::ForwardKeptRequests,
@@ -356,6 +366,21 @@ impl Metric {
                  callees, or there are too many services. The log names the service.",
                 &[],
             ),
+            Metric::ClickHouseRecords => MetricDef::counter(
+                "outrigger_clickhouse_records_total",
+                "Records that this collector has stored in ClickHouse.",
+                &["signal"],
+            ),
+            Metric::ClickHouseFailures => MetricDef::counter(
+                "outrigger_clickhouse_failures_total",
+                "Failed attempts to store records in ClickHouse. Each is repeated.",
+                &["signal"],
+            ),
+            Metric::ClickHouseLagSeconds => MetricDef::gauge(
+                "outrigger_clickhouse_lag_seconds",
+                "Records that were acknowledged within this time may not be in ClickHouse yet. It is about a second while all is well.",
+                &["signal"],
+            ),
             Metric::ForwardedRequests => MetricDef::counter(
                 "outrigger_forwarded_requests_total",
                 "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
@@ -489,6 +514,21 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
 /// Registers the metrics of the bucket, for a process that has none of the others.
 pub(crate) fn show_bucket(registry: &Registry, open: OpenBucket) {
     registry.source(move |samples| read_bucket(samples, &open));
+}
+
+/// Registers the metrics of writing to ClickHouse.
+pub(crate) fn show_clickhouse(registry: &Registry, writers: Vec<Arc<WriterStats>>, clock: Arc<dyn Clock>) {
+    let started = clock.now();
+    registry.source(move |samples| {
+        for writer in &writers {
+            let signal = [writer.signal.name()];
+            set(samples, Metric::ClickHouseRecords, &signal, writer.records.load(Ordering::Relaxed));
+            set(samples, Metric::ClickHouseFailures, &signal, writer.failures.load(Ordering::Relaxed));
+            // The age of the previous run's requests is unknown until the first of them is stored.
+            let since = Some(writer.complete_until()).filter(|time| *time > basics::Timestamp::MIN).unwrap_or(started);
+            samples.set(&Metric::ClickHouseLagSeconds.def(), &signal, clock.now().since(since).as_secs_f64());
+        }
+    });
 }
 
 /// Registers the metrics of publishing to the bucket.

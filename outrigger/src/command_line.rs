@@ -6,7 +6,9 @@ use crate::cache_command::CacheCommand;
 use crate::check_command::CheckArgs;
 use crate::compare_command::CompareArgs;
 use crate::connection::ConnectionArgs;
-use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs, RestoreArgs, SqlArgs};
+use crate::data_command::{
+    AdoptArgs, BackupArgs, CheckDataArgs, ClickhouseSchemaArgs, FetchArgs, RestoreArgs, SqlArgs,
+};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::diff_command::DiffArgs;
@@ -184,6 +186,8 @@ pub(crate) enum DataCommand {
     RebuildIndex(CheckDataArgs),
     /// Print SQL that creates DuckDB views of the stored logs and spans
     Sql(SqlArgs),
+    /// Print SQL that creates the tables in ClickHouse
+    ClickhouseSchema(ClickhouseSchemaArgs),
     /// Take over a collector's data from the bucket, into an empty data directory or (with --url) a running collector
     Adopt(AdoptArgs),
     /// Download the parts that exist only in the bucket, so that the data directory works without it

@@ -1,17 +1,19 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup`, `restore`, `sql` and the commands that need the bucket have modules of their own.
+//! `backup`, `restore`, `sql`, `clickhouse-schema` and the commands that need the bucket have modules of their own.
 
 mod archive;
 mod backup;
 mod bucket;
+mod clickhouse_schema;
 mod files;
 mod restore;
 mod sql;
 
 pub(crate) use backup::{BackupArgs, backup};
 pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
+pub(crate) use clickhouse_schema::{ClickhouseSchemaArgs, clickhouse_schema};
 pub(crate) use files::refuse_unfinished;
 pub(crate) use restore::{RestoreArgs, restore};
 pub(crate) use sql::{SqlArgs, sql};

@@ -112,7 +112,7 @@ fn missing(response: &Names) -> Option<String> {
         NamesCutShort::Limit => "the name index is full, so names from the oldest data are omitted".to_owned(),
         NamesCutShort::Memory => "the collector has too little memory to index all of its data".to_owned(),
         NamesCutShort::Damaged => "a part is damaged; run `outrigger data check` for details".to_owned(),
-        NamesCutShort::Unreachable => "a part could not be fetched from the bucket; try again".to_owned(),
+        NamesCutShort::Unreachable => "some data could not be fetched from remote storage; try again".to_owned(),
         NamesCutShort::Missing => "another collector is unavailable or lagging".to_owned(),
     })
 }

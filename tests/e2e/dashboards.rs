@@ -24,6 +24,8 @@ const LOGS: &str = "${logs}";
 
 /// The panels of this row need a bucket; `bucket/operations.rs` fills them.
 pub(crate) const BUCKET_ROW: &str = "Bucket";
+/// `suite_clickhouse/operation.rs` fills the panels of this row.
+pub(crate) const CLICKHOUSE_ROW: &str = "ClickHouse";
 /// The panels of this row are empty for the embedded queue.
 const BROKER_ROW: &str = "Broker";
 
@@ -566,8 +568,9 @@ mod suite_prometheus {
         let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
         for path in dashboard_files() {
             let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
-            for query in
-                panel_queries(&path).into_iter().filter(|query| ![BUCKET_ROW, BROKER_ROW].contains(&&*query.row))
+            for query in panel_queries(&path)
+                .into_iter()
+                .filter(|query| ![BUCKET_ROW, CLICKHOUSE_ROW, BROKER_ROW].contains(&&*query.row))
             {
                 if query.is_of_logs() {
                     finds_lines(&process, &query);

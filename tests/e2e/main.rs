@@ -51,6 +51,7 @@ mod send;
 mod sessions;
 mod spans;
 mod starting;
+mod suite_clickhouse;
 mod tokens;
 mod traces;
 mod ways_in;

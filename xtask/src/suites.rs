@@ -142,6 +142,22 @@ pub(crate) const SUITES: &[Suite] = &[
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
+        name: "clickhouse",
+        summary: "logs and spans in ClickHouse: equal results on three shards, kills and cuts, and errors at the start",
+        folders: &[
+            "collector/storage/clickhouse-store/",
+            "collector/ingest/clickhouse-writer/",
+            "collector/query/executor/src/scan",
+            "collector/query/filter/",
+            "collector/src/clickhouse",
+            "tests/e2e/suite_clickhouse",
+            "tests/real-input/clickhouse/",
+        ],
+        needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE],
+        // Servers that start together keep each other from answering in time.
+        steps: &[Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite)],
+    },
+    Suite {
         name: "rabbitmq",
         summary: "the queue-bridge's import from RabbitMQ and export to it",
         folders: &[

@@ -18,6 +18,7 @@ pub mod faulty_disk;
 mod ports;
 mod waiting;
 
+pub mod clickhouse;
 pub mod kafka;
 pub mod outrigger_process;
 pub mod rabbitmq;

@@ -101,7 +101,7 @@ impl Follower {
                 let note = match (records, reason.as_str()) {
                     (None, "damaged") => "records may be missing: a part is damaged".to_owned(),
                     (None, "unreachable") => {
-                        "records may be missing: a part could not be fetched from the bucket; search for them"
+                        "records may be missing: some data could not be fetched from remote storage; search for them"
                             .to_owned()
                     }
                     (Some(records), _) => format!(
@@ -161,7 +161,7 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
         "replaying" => "the collector is still replaying its write-ahead log after a restart; try again in a moment",
         "deadline" | "memory" => "the query is too broad; narrow the time range or add filters",
         "missing" => "another collector is unavailable or lagging",
-        "unreachable" => "some data could not be fetched from the bucket; try again",
+        "unreachable" => "some data could not be fetched from remote storage; try again",
         "revoked" => "the token is no longer authorised for this request",
         "damaged" => {
             "some data cannot be read from disk; see the collector's log for the files, then repair indexes with \

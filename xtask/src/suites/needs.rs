@@ -66,6 +66,7 @@ pub(super) const CACHE_CLIENTS: Need =
     Script("tests/real-input/cache/prepare.sh", "Valkey, Redis 8, and clients for Python and Node");
 pub(super) const QUEUE_CLIENTS: Need =
     Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4, and clients for Python");
+pub(super) const CLICKHOUSE: Need = Script("tests/real-input/clickhouse/prepare.sh", "ClickHouse");
 pub(super) const KAFKA: Need = Script("tests/real-input/queue/kafka/prepare.sh", "Kafka");
 pub(super) const NATIVE_CLIENTS: Need = Script(
     "tests/real-input/queue/clients/prepare.sh",

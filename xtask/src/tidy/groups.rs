@@ -85,6 +85,7 @@ pub(super) const CRATES: &[Placement] = &[
     no_io("record-store", Storage),
     no_io("metric-store", Storage),
     no_io("live-series", Storage),
+    with_io("clickhouse-store", Storage),
     no_io("search-lang", Query),
     no_io("promql", Query),
     no_io("logql", Query),
@@ -96,6 +97,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("receivers", Ingest),
     with_io("scraper", Ingest),
     with_io("forwarder", Ingest),
+    with_io("clickhouse-writer", Ingest),
     with_io("maintenance", Ingest),
     with_io("bucket", ScaleOut),
     with_io("replication", ScaleOut),
@@ -142,7 +144,7 @@ const ABSENCES: &[Absence] = &[
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
 ];
 const APIS: &[&str] = &["api-types", "api-core", "grafana-apis", "incident", "mcp", "api", "ui"];
-const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series"];
+const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series", "clickhouse-store"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 
 /// Crates that wait on a network, open sockets, or bring time or chance of their own.

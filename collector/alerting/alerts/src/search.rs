@@ -136,7 +136,7 @@ fn incomplete(reason: CutShort) -> String {
     let advice = match reason {
         CutShort::Replaying => "the write-ahead log is still being replayed after a restart",
         CutShort::Damaged => "a part is damaged; see the collector's log",
-        CutShort::Unreachable => "a part could not be fetched from the bucket",
+        CutShort::Unreachable => "some data could not be fetched from remote storage",
         CutShort::Memory => "it exceeded the memory limit; group by fields with fewer values",
         CutShort::Deadline => "it timed out; narrow the search or shorten its window",
     };

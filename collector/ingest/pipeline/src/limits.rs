@@ -158,3 +158,7 @@ impl IngestSettings {
 pub const SPAN_COPIES_SHARE_OF_BUDGET: u64 = 128;
 /// It is never larger than this.
 pub const SPAN_COPIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
+
+/// A reader for an outside store holds at most this many undecoded entries, and about this many bytes of them.
+pub(crate) const RECORD_READER_STEP_ENTRIES: usize = 1_024;
+pub(crate) const RECORD_READER_STEP_BYTES: usize = 4 << 20;

@@ -44,10 +44,10 @@ impl SentRequest {
 }
 
 /// What one call of [`LogReader::read`] found.
-#[derive(Debug, Default)]
-pub struct ReadRequests {
+#[derive(Debug)]
+pub struct ReadRequests<Request = SentRequest> {
     /// The next requests, oldest first.
-    pub requests: Vec<SentRequest>,
+    pub requests: Vec<Request>,
     /// Requests before them that were trimmed or are damaged. Where the signal of an entry is unknown, it is counted too.
     pub skipped: u64,
 }
@@ -104,6 +104,19 @@ impl LogReader {
     /// # Errors
     /// When the disk cannot be read.
     pub fn read(&mut self, count_max: usize, bytes_max: usize) -> Result<ReadRequests, WalError> {
+        let ReadRequests { requests, skipped } = self.read_entries(count_max, bytes_max)?;
+        Ok(ReadRequests {
+            requests: requests.into_iter().map(|(position, entry)| request_of(position, entry)).collect(),
+            skipped,
+        })
+    }
+
+    /// Like [`LogReader::read`], with the position and the whole entry of each request.
+    pub(crate) fn read_entries(
+        &mut self,
+        count_max: usize,
+        bytes_max: usize,
+    ) -> Result<ReadRequests<(u64, Bytes)>, WalError> {
         let mut read = ReadRequests { requests: Vec::new(), skipped: self.skip_trimmed() };
         let Some(Range { start, end }) = self.waiting() else { return Ok(read) };
         let mut reader = self.log.wal.reader(Position(start));
@@ -117,7 +130,7 @@ impl LogReader {
                 Ok(Some(entry)) => {
                     (next, bytes) = (entry.position.0 + 1, bytes + entry.body.len());
                     if entry.kind == entry_kind(self.signal) {
-                        read.requests.push(request_of(entry.position.0, entry.body.into()));
+                        read.requests.push((entry.position.0, entry.body.into()));
                         if !self.has_next_in_segment(next) {
                             break;
                         }
@@ -144,7 +157,11 @@ impl LogReader {
 
     /// Moves behind a request that [`LogReader::read`] returned.
     pub fn advance(&mut self, request: &SentRequest) {
-        self.position = request.position + 1;
+        self.advance_past(request.position);
+    }
+
+    pub(crate) fn advance_past(&mut self, position: u64) {
+        self.position = position + 1;
         self.entries_before = self.entries_before.map(|count| count + 1);
     }
 

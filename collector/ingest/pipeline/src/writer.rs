@@ -3,10 +3,12 @@
 
 mod counter;
 mod peer;
+mod records;
 mod spill;
 mod unpack;
 
 pub use peer::{PeerEntry, PeerEntryError, PeerWriter};
+pub use records::RecordReader;
 
 use crate::admission::Ingest;
 use crate::entry::{IngestEntry, SeriesNote, signal_of};
@@ -26,7 +28,7 @@ use codecs::otlp::records::RecordLimits;
 use counter::RecordCounter;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
-use model::{DecodedRecords, Telemetry};
+use model::{DecodedRecords, Signal, Telemetry};
 use parking_lot::Mutex;
 use record_store::{NewRecords, RecordStore};
 use spill::Spill;
@@ -282,7 +284,7 @@ impl StoreWriter {
             && position < store.sealed()
         {
             // Its records are in parts already, but its counts are not.
-            if let Ok(batch) = decode_new_records(&route.ingest, store, &mut pending, copies) {
+            if let Ok(batch) = decode_new_records(&route.ingest, store.signal(), &mut pending, copies) {
                 counter.count(&pending, origin, &batch);
                 entry.is_counted = true;
             }
@@ -386,7 +388,7 @@ impl Destination {
     ) -> Result<Option<SeriesVerdict>, DecodeError> {
         let dropped = match self {
             Destination::Records(store) => {
-                let batch = decode_new_records(ingest, store, &mut pending, copies)?;
+                let batch = decode_new_records(ingest, store.signal(), &mut pending, copies)?;
                 if let Some(counter) = counter {
                     counter.count(&pending, origin, &batch);
                 }
@@ -630,8 +632,8 @@ enum DecodeError {
     Count { found: usize, acknowledged: u32 },
 }
 
-fn decode_records(ingest: &Ingest, store: &RecordStore, pending: &Pending) -> Result<DecodedRecords, DecodeError> {
-    let mut batch = codecs::otlp::records::decode(store.signal(), &pending.message, &pending.rejected)?;
+fn decode_records(ingest: &Ingest, signal: Signal, pending: &Pending) -> Result<DecodedRecords, DecodeError> {
+    let mut batch = codecs::otlp::records::decode(signal, &pending.message, &pending.rejected)?;
     check_count(batch.len(), pending)?;
     ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
     Ok(batch)
@@ -640,11 +642,11 @@ fn decode_records(ingest: &Ingest, store: &RecordStore, pending: &Pending) -> Re
 /// Decodes a request without the spans that are stored already, which it adds to the records that `pending` leaves out.
 fn decode_new_records(
     ingest: &Ingest,
-    store: &RecordStore,
+    signal: Signal,
     pending: &mut Pending,
     copies: Option<&Mutex<SpanCopies>>,
 ) -> Result<DecodedRecords, DecodeError> {
-    let batch = decode_records(ingest, store, pending)?;
+    let batch = decode_records(ingest, signal, pending)?;
     let rows = copies.map(|copies| copies.lock().note(pending.tenant, &batch, pending.received_at)).unwrap_or_default();
     if rows.is_empty() {
         return Ok(batch);
@@ -654,7 +656,7 @@ fn decode_new_records(
     pending.rejected.extend(rows.iter().map(|row| kept[*row]));
     pending.rejected.sort_unstable();
     pending.records -= u32::try_from(rows.len()).expect("they are among the records");
-    decode_records(ingest, store, pending)
+    decode_records(ingest, signal, pending)
 }
 
 fn check_count(found: usize, pending: &Pending) -> Result<(), DecodeError> {

@@ -69,7 +69,8 @@ impl ArrivalCursor {
         let is_new = |collector, sequences| may_exceed(&bounds, collector, &sequences).unwrap_or(true);
         let batches = snapshot.batches().iter().filter(|batch| is_new(batch.collector(), batch.sequence_range()));
         let parts = snapshot.parts().iter().filter(|part| is_new(part.part().collector(), part.sequence_range()));
-        Ok(snapshot.restricted_to(&batches.cloned().collect::<Vec<_>>(), &parts.cloned().collect::<Vec<_>>()))
+        let news = snapshot.restricted_to(&batches.cloned().collect::<Vec<_>>(), &parts.cloned().collect::<Vec<_>>());
+        Ok(news.with_external(snapshot.external().map(|external| external.after(&bounds))))
     }
 
     /// The sequence after which the records of each collector are new. All records of an absent one are. Where that
@@ -100,7 +101,7 @@ pub(crate) fn may_exceed(bounds: &Sequences, collector: CollectorId, sequences: 
 fn newest_sequences(snapshot: &Snapshot) -> Sequences {
     let in_memory = snapshot.batches().iter().map(|batch| (batch.collector(), batch.sequence_range()));
     let in_parts = snapshot.parts().iter().map(|part| (part.part().collector(), part.sequence_range()));
-    let mut newest = Sequences::new();
+    let mut newest = snapshot.external().map(|external| external.newest_sequences()).unwrap_or_default();
     for (collector, sequences) in in_memory.chain(in_parts) {
         let known = newest.entry(collector).or_default();
         *known = sequences.end.saturating_sub(1).max(*known);
@@ -124,7 +125,10 @@ fn first_since(
         let parts: Vec<_> =
             snapshot.parts().iter().filter(|part| part.part().collector() == view.id).cloned().collect();
         let range = TimeRange { start: since, end: Timestamp::MAX };
-        let scan = Scan::unfiltered(&snapshot.restricted_to(&[], &parts), range, guard);
+        let others =
+            snapshot.collectors().iter().filter(|other| other.id != view.id).map(|other| (other.id, NONE_IS_NEW));
+        let external = snapshot.external().map(|external| external.after(&others.collect()));
+        let scan = Scan::unfiltered(&snapshot.restricted_to(&[], &parts).with_external(external), range, guard);
         scan.newest_first(&mut lowest, guard).result()?;
         scan.require_reachable()?;
     }

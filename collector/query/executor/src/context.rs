@@ -8,7 +8,7 @@ use crate::pipeline::{ContextCollector, Row, Sides};
 use crate::scan::{Held, Scan};
 use crate::search::search;
 use crate::work::Work;
-use basics::{Reservation, Timestamp};
+use basics::Reservation;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange};
 use record_store::Snapshot;
@@ -81,7 +81,7 @@ fn widen(
     result: &mut ContextResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let whole = times_of(snapshot);
+    let whole = snapshot.times();
     let time = record.position.time;
     let (mut back, mut forth) = (FIRST_SPAN, FIRST_SPAN);
     loop {
@@ -118,16 +118,6 @@ fn widen(
             forth = forth.saturating_mul(GROWTH);
         }
     }
-}
-
-/// All times that a snapshot may hold.
-pub fn times_of(snapshot: &Snapshot) -> TimeRange {
-    let in_memory = snapshot.batches().iter().map(|batch| batch.time_range());
-    let in_parts = snapshot.parts().iter().map(|part| part.time_range());
-    let nothing = TimeRange { start: Timestamp::MAX, end: Timestamp::MIN };
-    in_memory
-        .chain(in_parts)
-        .fold(nothing, |whole, range| TimeRange { start: whole.start.min(range.start), end: whole.end.max(range.end) })
 }
 
 #[cfg(test)]

@@ -67,7 +67,6 @@ pub use work::Work;
 
 /// What another crate needs to implement its own kind of query.
 pub mod scanning {
-    pub use crate::context::times_of;
     pub use crate::fields::{RecordFields, first_value};
     pub use crate::limits::ENTRY_BYTES;
     pub use crate::matching::matches_of;

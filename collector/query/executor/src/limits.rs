@@ -66,3 +66,13 @@ pub(crate) const PREFETCHED_PARTS: usize = 8;
 pub(crate) const FIRST_REMOTE_PARTS: usize = 4;
 /// Most shapes of a joined pattern that are listed with it: the most frequent.
 pub(crate) const PATTERN_SHAPES_MAX: usize = 20;
+
+/// The most records of the first pages that a scan fetches from a database; the last number is that of all further pages.
+pub(crate) const PAGE_RECORDS: [usize; 3] = [512, 4_096, 16_384];
+/// A page ends early at a share of the free memory, within these bounds in bytes.
+pub(crate) const PAGE_SHARE_OF_MEMORY: u64 = 16;
+pub(crate) const PAGE_BYTES: std::ops::RangeInclusive<u64> = 128 << 10..=8 << 20;
+/// While a page is read, it is in memory as the response, as rows, and twice as columns.
+pub(crate) const PAGE_MEMORY_PER_BYTE: u64 = 4;
+/// Most pages that a scan keeps in memory. It fetches an earlier one again if it needs that.
+pub(crate) const FETCHED_PAGES_MAX: usize = 4;

@@ -1,7 +1,7 @@
 //! The one loop that reads records, and the one place that divides it among workers.
 //!
-//! A query supplies a filter, a [`Window`] and an [`Accumulator`]. The scan prunes parts and row groups, leaves out
-//! deleted records and other environments, checks the guard, accounts for memory and handles damage. It reads in one of two orders:
+//! A query supplies a filter, a [`Window`] and an [`Accumulator`]. The scan prunes parts and row groups, fetches from a database,
+//! leaves out deleted records and other environments, checks the guard, accounts for memory and handles damage. It reads in one of two orders:
 //! - [`Scan::newest_first`] runs on the caller's thread and stops at the accumulator's floor;
 //! - [`Scan::in_any_order`] runs on as many workers as are free, each with its own accumulator.
 //!
@@ -14,6 +14,7 @@
 //! Start at [`Worker::read_slices`].
 
 mod accumulator;
+mod fetched;
 mod held;
 mod plan;
 mod sources;
@@ -113,7 +114,7 @@ impl Scan {
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
         let window = Window { range: range.intersect(compiled.time_range()), ..window };
-        let sources = Sources::new(snapshot, &window, arrived, guard);
+        let sources = Sources::new(snapshot, &filter, &window, arrived, guard);
         Ok(Scan { filter, own_filter, environment, compiled, window, is_replaying: snapshot.is_replaying(), sources })
     }
 

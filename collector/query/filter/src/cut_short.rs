@@ -7,7 +7,7 @@ pub enum CutShort {
     Replaying,
     /// A part is damaged. Its records are missing; it is named in the log of the process.
     Damaged,
-    /// A part could not be fetched from the bucket, or not in time. Its records are missing.
+    /// Records could not be fetched from the bucket or from ClickHouse, or not in time.
     Unreachable,
     /// The memory of all queries together is in use.
     Memory,

@@ -40,6 +40,12 @@ pub enum Stop {
     GivenUp,
 }
 
+impl record_store::FetchWatch for QueryGuard {
+    fn time_left(&self) -> Option<Duration> {
+        self.check().ok().map(|()| self.deadline.saturating_sub(self.clock.monotonic()))
+    }
+}
+
 impl QueryGuard {
     /// The time of day.
     pub fn now(&self) -> basics::Timestamp {

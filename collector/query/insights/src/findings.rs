@@ -335,16 +335,12 @@ fn sealed_records(snapshot: &Snapshot, range: TimeRange) -> u64 {
 
 /// The time of the oldest record, or before it.
 pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
-    let in_memory = snapshot.batches().iter().map(|batch| batch.time_range().start);
-    let in_parts = snapshot.parts().iter().map(|part| part.time_range().start);
-    in_memory.chain(in_parts).min().unwrap_or(Timestamp::MAX)
+    snapshot.times().start
 }
 
 /// The time of the newest record, or after it.
 pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
-    let in_memory = snapshot.batches().iter().map(|batch| batch.time_range().end);
-    let in_parts = snapshot.parts().iter().map(|part| part.time_range().end);
-    in_memory.chain(in_parts).max().unwrap_or(Timestamp::MIN)
+    snapshot.times().end
 }
 
 /// An episode that reaches the last cell is not over until it has been quiet for this long.

@@ -112,5 +112,9 @@ pub(crate) const GATE_SETTLE: Duration = Duration::from_secs(10);
 pub(crate) const NAMES_REMOTE_BYTES_MAX: u64 = 256 << 20;
 /// The same limit as a number of parts.
 pub(crate) const NAMES_REMOTE_PARTS_MAX: usize = 256;
+/// Of the records in a database, the index of names reads this many of the newest, for each tenant and signal.
+pub(crate) const NAMES_EXTERNAL_RECORDS_MAX: usize = 20_000;
+/// It reads them again when the newest time has advanced by about this much.
+pub(crate) const NAMES_EXTERNAL_PERIOD_NANOS: i64 = 10_000_000_000;
 /// The graph looks this far before its range for the service that answered at an address where most calls fail.
 pub(crate) const ANSWERING_LOOKBACK: Duration = Duration::from_secs(3_600);

@@ -14,7 +14,7 @@ use crate::limits::{
     NEAR_PER_CONDITION_MAX, NEAR_SAMPLE_RECORDS, NOTHING_CONDITIONS_MAX, NOTHING_COUNT_MAX, NOTHING_TIME,
 };
 use basics::Timestamp;
-use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of, times_of};
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of};
 use executor::{CutShort, FieldsRequest, MatchingResult, QueryError, QueryGuard, fields};
 use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
@@ -199,7 +199,7 @@ impl SnapshotReader<'_> {
 
     /// The oldest match from a moment on. The span that is read grows from there, so that a near one is found soon.
     fn oldest_from(&mut self, filter: &Filter, start: Timestamp) -> Result<Option<Timestamp>, Interrupted> {
-        let end = times_of(self.snapshot).end;
+        let end = self.snapshot.times().end;
         let mut range = TimeRange { start, end: start.saturating_add(FIRST_SPAN) };
         let mut span = FIRST_SPAN;
         while range.start < end {

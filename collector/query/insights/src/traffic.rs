@@ -375,6 +375,7 @@ pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard
     for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
         batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
     }
+    snapshot.external().iter().flat_map(|external| external.streams(range, guard)).for_each(|stream| each(&stream));
     let parts = snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty());
     for (part, _) in executor::scanning::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
         // The scan reports a part that cannot be opened, or not in time.

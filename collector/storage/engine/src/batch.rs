@@ -415,6 +415,11 @@ impl Batch {
         &self.streams
     }
 
+    /// Like [`Batch::streams`], for a caller that keeps them at their address.
+    pub fn shared_streams(&self) -> Arc<[Arc<Stream>]> {
+        self.streams.clone()
+    }
+
     /// How many columns of its own the layout has.
     pub fn own_columns(&self) -> usize {
         self.attribute_layout.order - COMMON_COLUMNS

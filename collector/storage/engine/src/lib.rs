@@ -42,6 +42,7 @@ pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};
 pub use manifest::PartId;
 pub use overhang::Overhang;
+pub use part::stream_text;
 pub use part::{
     Activity, BytesRead, FileFacts, KeyPlace, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage,
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,

@@ -41,7 +41,7 @@ pub(crate) mod schema;
 mod selection;
 mod splice;
 mod stream_numbers;
-mod stream_text;
+pub mod stream_text;
 mod summary;
 mod table;
 mod text_numbers;

@@ -16,8 +16,7 @@ mod rules;
 pub use expiry::PartExpiry;
 pub(crate) use expiry::{RetentionClass, expiry_of};
 pub use failed_traces::FailedTraces;
-pub(crate) use rules::StreamRetention;
-pub use rules::{RetentionRule, RetentionRules, TenantNames, TenantRetention};
+pub use rules::{RetentionRule, RetentionRules, StreamRetention, TenantNames, TenantRetention};
 
 use crate::manifest::{PartEntry, PartId};
 use basics::{TenantId, Timestamp};

@@ -11,7 +11,7 @@ use arrow_buffer::{ArrowNativeType, Buffer, OffsetBuffer, ScalarBuffer};
 use basics::{Reservation, TenantId, Timestamp};
 use engine::limits::{BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
 use engine::{AttributeEntries, AttributeEntry, Batch, Layout, NewBatch};
-use model::{DecodedRecords, Severity, Signal, SpanStatus, Stream, TextColumn};
+use model::{CollectorId, DecodedRecords, Severity, Signal, SpanStatus, Stream, TextColumn};
 use std::sync::Arc;
 
 /// The records of one request, decoded.
@@ -31,6 +31,47 @@ pub struct NewRecords {
     pub reservation: Option<Reservation>,
 }
 
+/// Decoded records with the fields that the store derives, one entry for each record.
+#[derive(Debug, Default)]
+pub struct ResolvedRecords {
+    /// Times in nanoseconds.
+    pub time: Vec<i64>,
+    /// Sequences, ascending where times are equal.
+    pub sequence: Vec<u64>,
+    /// When they were observed, in nanoseconds. Logs only.
+    pub observed: Vec<i64>,
+    /// Severity numbers.
+    pub severity: Vec<u8>,
+    /// All other fields. Its own times and severities are not used.
+    pub records: DecodedRecords,
+}
+
+impl NewRecords {
+    /// Derives the times, sequences and severities. Also returns the reservation.
+    pub fn resolve(self, signal: Signal) -> (ResolvedRecords, Option<Reservation>) {
+        let NewRecords { position, received, batch, ordinals, reservation, .. } = self;
+        let resolved = ResolvedRecords {
+            time: times(&batch, received),
+            sequence: sequences(position, batch.len(), ordinals.as_deref()),
+            observed: observed_times(&batch, received),
+            severity: match signal {
+                Signal::Logs => severities(&batch),
+                Signal::Spans => batch.spans.status.iter().copied().map(severity_of_status).collect(),
+            },
+            records: batch,
+        };
+        (resolved, reservation)
+    }
+}
+
+impl ResolvedRecords {
+    /// Builds batches of a collector that belong to no store. `streams` replace those of the records.
+    pub fn into_batches(self, signal: Signal, collector: CollectorId, streams: Vec<Arc<Stream>>) -> Vec<Batch> {
+        let layout = crate::columns::layout(signal).taken_in_by(collector);
+        build(signal, &layout, self, (streams, 0), None).into_iter().map(|(batch, _)| batch).collect()
+    }
+}
+
 /// The lower bits of a sequence hold the ordinal in the request.
 const ORDINAL_BITS: u32 = 20;
 
@@ -41,23 +82,23 @@ pub(crate) fn assemble(
     table: &mut StreamTable,
     new: NewRecords,
 ) -> Vec<(Batch, Option<Reservation>)> {
-    let NewRecords { position, received, mut batch, ordinals, mut reservation, .. } = new;
-    if batch.is_empty() {
+    let (mut resolved, reservation) = new.resolve(signal);
+    if resolved.records.is_empty() {
         return Vec::new();
     }
-    let (streams, new_stream_bytes) = intern_streams(table, std::mem::take(&mut batch.streams));
-    let mut whole = WholeRequest {
-        signal,
-        time: times(&batch, received),
-        sequence: sequences(position, batch.len(), ordinals.as_deref()),
-        observed: observed_times(&batch, received),
-        severity: match signal {
-            Signal::Logs => severities(&batch),
-            Signal::Spans => batch.spans.status.iter().copied().map(severity_of_status).collect(),
-        },
-        streams,
-        batch,
-    };
+    let streams = intern_streams(table, std::mem::take(&mut resolved.records.streams));
+    build(signal, layout, resolved, streams, reservation)
+}
+
+fn build(
+    signal: Signal,
+    layout: &Layout,
+    resolved: ResolvedRecords,
+    (streams, new_stream_bytes): (Vec<Arc<Stream>>, u64),
+    mut reservation: Option<Reservation>,
+) -> Vec<(Batch, Option<Reservation>)> {
+    let ResolvedRecords { time, sequence, observed, severity, records: batch } = resolved;
+    let mut whole = WholeRequest { signal, time, sequence, observed, severity, streams, batch };
     if whole.is_one_batch() {
         return vec![(whole.into_batch(layout, new_stream_bytes), reservation)];
     }
@@ -125,7 +166,7 @@ fn observed_times(batch: &DecodedRecords, received: Timestamp) -> Vec<i64> {
 }
 
 /// The position in the log of the request that brought a record.
-pub(crate) fn position_of(sequence: u64) -> u64 {
+pub fn position_of(sequence: u64) -> u64 {
     sequence >> ORDINAL_BITS
 }
 

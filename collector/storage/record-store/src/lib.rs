@@ -16,6 +16,7 @@
 
 mod assemble;
 mod columns;
+mod external;
 mod logs;
 mod patterns;
 mod snapshot;
@@ -25,13 +26,14 @@ mod store;
 mod streams;
 pub mod traffic;
 
-pub use assemble::{NewRecords, batches_of, first_sequence_of};
+pub use assemble::{NewRecords, ResolvedRecords, batches_of, first_sequence_of, position_of};
 pub use columns::{AddedColumn, RecordColumns, SpanView};
 pub use engine::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use engine::{
     LivePart, Missing, MissingData, PartId, PartSettings, PartStats, Peer, RebuildReport, SealReport, StoreBackup,
     StoreCheck, StoreError,
 };
+pub use external::{ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Judge, Page, PageRequest, Selection};
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
 pub use snapshot::{CollectorView, Snapshot};
 pub use sql_view::{SQL_MACROS, sql_view};

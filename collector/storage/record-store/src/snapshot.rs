@@ -4,10 +4,11 @@
 //! and everything that is kept by sequence is kept for each collector, in a [`CollectorView`].
 
 use crate::assemble::first_sequence_of;
+use crate::external::ExternalRecords;
 use basics::Timestamp;
 use engine::manifest::PartEntry;
 use engine::{Batch, HiddenSequences, LivePart, Peer};
-use model::{CollectorId, Environment, Signal};
+use model::{CollectorId, Environment, Signal, TimeRange};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,6 +29,7 @@ pub struct Snapshot {
     pub(crate) quarantined: Arc<[(CollectorId, Arc<PartEntry>)]>,
     pub(crate) is_replaying: bool,
     pub(crate) environment: Option<Environment>,
+    pub(crate) external: Option<Arc<dyn ExternalRecords>>,
 }
 
 /// What a snapshot knows about one collector.
@@ -35,7 +37,7 @@ pub struct Snapshot {
 pub struct CollectorView {
     /// The id in the positions of its records.
     pub id: CollectorId,
-    /// `None` for the collector of this process.
+    /// `None` for the collector of this process, and for one whose records are all in a database.
     pub peer: Option<Arc<Peer>>,
     /// Its deleted records. Batches and parts may still hold them; answers must not.
     pub hidden: Arc<HiddenSequences>,
@@ -57,7 +59,29 @@ impl Snapshot {
     /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.
     pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
         let (batches, parts) = (batches.into(), parts.into());
-        Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, ..self.clone() }
+        Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, external: None, ..self.clone() }
+    }
+
+    /// The same snapshot with other records in a database, or with none.
+    pub fn with_external(self, external: Option<Arc<dyn ExternalRecords>>) -> Snapshot {
+        Snapshot { external, ..self }
+    }
+
+    /// The records that are in a database instead of batches and parts.
+    pub fn external(&self) -> Option<&Arc<dyn ExternalRecords>> {
+        self.external.as_ref()
+    }
+
+    /// Covers the times of all its records. Without any, it starts at [`Timestamp::MAX`] and ends at [`Timestamp::MIN`].
+    pub fn times(&self) -> TimeRange {
+        let in_memory = self.batches.iter().map(|batch| batch.time_range());
+        let in_parts = self.parts.iter().map(|part| part.time_range());
+        let all = in_memory.chain(in_parts).chain(self.external.as_ref().and_then(|external| external.times()));
+        let nothing = TimeRange { start: Timestamp::MAX, end: Timestamp::MIN };
+        all.fold(nothing, |whole, range| TimeRange {
+            start: whole.start.min(range.start),
+            end: whole.end.max(range.end),
+        })
     }
 
     /// The same snapshot for queries about one environment, or about all. Its batches and parts still hold all records.

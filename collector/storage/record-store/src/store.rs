@@ -4,6 +4,7 @@ mod replica;
 
 use crate::assemble::{NewRecords, assemble, position_of};
 use crate::columns::layout;
+use crate::external::ExternalStore;
 use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
 use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
@@ -16,8 +17,8 @@ use model::{CollectorId, Signal};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// Most records of one delete.
 pub const DELETE_RECORDS_MAX: usize = engine::limits::HIDDEN_PER_DELETE_MAX;
@@ -33,6 +34,8 @@ pub struct RecordStore {
     arrivals: Arc<ArrivalLog>,
     replicas: Replicas<RecordStore>,
     requested: Mutex<HashMap<TenantId, RequestedDeletes>>,
+    /// The database that gets new records, and the position of the write-ahead log up to which it had them at the start.
+    external: OnceLock<(Arc<dyn ExternalStore>, u64)>,
 }
 
 /// What only the writer knows.
@@ -113,7 +116,19 @@ impl RecordStore {
             arrivals: Arc::default(),
             replicas: Replicas::default(),
             requested: Mutex::default(),
+            external: OnceLock::new(),
         }
+    }
+
+    /// Adds the records of a database to every snapshot, and keeps no new ones here: another reader of the write-ahead log stores
+    /// them there, from `position` on. Call it once, before the replay.
+    pub fn continue_in(&self, external: Arc<dyn ExternalStore>, position: u64) {
+        assert!(self.external.set((external, position)).is_ok(), "a store has one database");
+    }
+
+    /// Whether new records go to a database; see [`RecordStore::continue_in`].
+    pub fn has_external(&self) -> bool {
+        self.external.get().is_some()
     }
 
     /// What its records are.
@@ -132,9 +147,11 @@ impl RecordStore {
         for new in records {
             let (tenant, position) = (new.tenant, new.position);
             self.arrivals.note(new.received, position);
-            let table = writing.streams.entry(tenant).or_default();
-            for (batch, reservation) in assemble(self.signal, self.parts.layout(), table, new) {
-                self.parts.append(tenant, batch, reservation);
+            if self.external.get().is_none() {
+                let table = writing.streams.entry(tenant).or_default();
+                for (batch, reservation) in assemble(self.signal, self.parts.layout(), table, new) {
+                    self.parts.append(tenant, batch, reservation);
+                }
             }
             writing.next = writing.next.max(position + 1);
         }
@@ -200,9 +217,9 @@ impl RecordStore {
         self.parts.backup(dir)
     }
 
-    /// Where a replay of the write-ahead log begins: everything before this position is in parts.
+    /// Where a replay of the write-ahead log begins: everything before this position is in parts, or in the database.
     pub fn sealed(&self) -> u64 {
-        self.parts.sealed()
+        self.parts.sealed().max(self.external.get().map_or(0, |(_, position)| *position))
     }
 
     /// The records of a tenant, with those of all replicas. A tenant that never sent anything has none.
@@ -232,7 +249,15 @@ impl RecordStore {
             let (peer, arrivals) = (peer.cloned(), store.arrivals.clone());
             collectors.push(CollectorView { id, peer, hidden, is_catching_up, arrivals });
         }
+        let external = self.external.get().map(|(external, _)| external.records(self.signal, tenant));
+        for id in external.iter().flat_map(|external| external.newest_sequences().into_keys()) {
+            if collectors.iter().all(|known| known.id != id) {
+                let (hidden, arrivals) = Default::default();
+                collectors.push(CollectorView { id, peer: None, hidden, is_catching_up: false, arrivals });
+            }
+        }
         Snapshot {
+            external,
             signal: self.signal,
             batches: batches.into(),
             parts: parts.into(),
@@ -247,7 +272,11 @@ impl RecordStore {
     pub fn snapshot_of(&self, tenant: Option<TenantId>) -> Snapshot {
         match tenant {
             Some(tenant) => self.snapshot(tenant),
-            None => self.snapshot(TenantId::UNKNOWN).restricted_to(&[], &[]),
+            None => {
+                // The database may know the tenant, and must say so if it cannot be read.
+                let all = self.snapshot(TenantId::UNKNOWN);
+                all.restricted_to(&[], &[]).with_external(all.external().cloned())
+            }
         }
     }
 

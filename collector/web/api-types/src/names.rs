@@ -66,7 +66,7 @@ pub enum NamesCutShort {
     Replaying,
     /// A part is damaged.
     Damaged,
-    /// A part could not be fetched from the bucket.
+    /// Some data could not be fetched from remote storage.
     Unreachable,
     /// There is not enough memory to index all data.
     Memory,

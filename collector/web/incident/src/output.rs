@@ -69,7 +69,7 @@ pub(crate) fn too_large(reason: &str) -> ApiError {
         "replaying" => (ErrorClass::Overloaded, "the collector is still replaying its log; try again soon"),
         "damaged" => (ErrorClass::Unavailable, "stored data in this range is damaged; run `outrigger data check`"),
         "unreachable" => {
-            (ErrorClass::Unavailable, "parts of this range could not be fetched from the bucket; try again")
+            (ErrorClass::Unavailable, "parts of this range could not be fetched from remote storage; try again")
         }
         "deadline" => {
             (ErrorClass::Invalid, "the query timed out; choose a shorter range, or raise collector.query.timeout")

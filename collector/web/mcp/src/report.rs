@@ -146,7 +146,7 @@ pub(crate) fn incomplete(reason: &str) -> String {
     let why = match reason {
         "replaying" => "the collector is replaying its write-ahead log after a restart; retry shortly",
         "damaged" => "some data cannot be read from disk; tell the operator",
-        "unreachable" => "some data could not be fetched from the bucket; retry",
+        "unreachable" => "some data could not be fetched from remote storage; retry",
         "missing" => "another collector is unreachable or lagging; changing the query will not help",
         "indexing" => "older data is still being indexed; retry",
         "bridge" => "a cache-proxy or queue-bridge did not respond, so its names are missing",

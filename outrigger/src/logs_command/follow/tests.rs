@@ -25,7 +25,7 @@ fn what_was_left_out_is_reported() {
     let mut told = |name: &str, data: &str| follower.take(event(name, None, data)).unwrap().note;
     assert!(told("missed", r#"{"records":12,"reason":"too_slow"}"#).unwrap().starts_with("skipped 12 records"));
     assert!(told("missed", r#"{"records":null,"reason":"deadline"}"#).unwrap().contains("can be scanned"));
-    assert!(told("missed", r#"{"records":null,"reason":"unreachable"}"#).unwrap().contains("from the bucket"));
+    assert!(told("missed", r#"{"records":null,"reason":"unreachable"}"#).unwrap().contains("from remote storage"));
     assert!(told("missed", r#"{"records":null,"reason":"damaged"}"#).unwrap().contains("damaged"));
     assert!(told("missing", r#"{"missing":[{"collector":"c","since":null}]}"#).unwrap().contains("collector c"));
     assert!(told("missing", r#"{"missing":[]}"#).unwrap().contains("following all collectors again"));

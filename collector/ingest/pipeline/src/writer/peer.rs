@@ -111,7 +111,7 @@ impl PeerWriter {
         };
         let mut pending = pending_of(&header, (signal, position), message);
         pending.reservation = Some(memory);
-        let batch = decode_records(ingest, replica, &pending).map_err(undecodable)?;
+        let batch = decode_records(ingest, replica.signal(), &pending).map_err(undecodable)?;
         replica.append(vec![NewRecords { tenant: peer_tenant, ..new_records(pending, batch) }]);
         Ok(header.records())
     }

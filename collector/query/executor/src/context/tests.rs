@@ -2,6 +2,7 @@ use super::*;
 use crate::tests::fixture::{
     Dataset, dataset, exact, guard_of, record, sealed_snapshot_of, snapshot_of, unlimited_guard,
 };
+use basics::Timestamp;
 use proptest::prelude::*;
 use proptest::sample::Index;
 

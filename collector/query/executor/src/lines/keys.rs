@@ -40,6 +40,10 @@ pub fn label_keys<'n>(
         }
         guard.check()?;
     }
+    if let Some(external) = snapshot.external() {
+        found.note_streams(&external.streams(range, guard), guard)?;
+        external.keys(range, guard).iter().for_each(|key| found.0.note(key));
+    }
     Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range, guard).newest_first(&mut found, guard).result()?;
     Ok(found.0)
 }

@@ -5,8 +5,10 @@
 //! makes early stops exact, and lets a search that ends early return a result without gaps.
 //!
 //! A row group of a part is not sorted. Until it is opened it counts as unread up to its newest time; after that, each
-//! of its slices does up to its own newest record.
+//! of its slices does up to its own newest record. The records of a database that were not fetched yet count as unread up to the oldest
+//! one that was.
 
+use super::fetched::NewPage;
 use super::sources::Sources;
 use crate::arrivals::{Sequences, may_exceed};
 use crate::limits::WORK_PER_GROUP;
@@ -18,6 +20,9 @@ use record_store::RecordColumns;
 use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
+
+/// Stands for the records of a database that were not fetched yet.
+const UNFETCHED: usize = usize::MAX;
 
 /// Which records the query covers, before any filter.
 #[derive(Debug, Clone, Copy)]
@@ -63,6 +68,8 @@ pub(super) struct ReadPlan<'s> {
     is_ordered: bool,
     /// The filter requires words or values that few records have.
     is_rare: bool,
+    /// How many pages were fetched, and the position before which the next one begins.
+    pages: (usize, Option<RecordPosition>),
 }
 
 /// What is left to read of one source. Ordered by the newest record in it.
@@ -184,6 +191,19 @@ fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
     row + usize::from(row < end && batch.position(row) < position)
 }
 
+impl Unread {
+    /// `None` if the batch has no record in the window.
+    fn of_sorted(source: usize, batch: &Batch, window: &Window, arrived: &Arrived) -> Option<Unread> {
+        let rows = arrived.may_hold(batch.collector(), &batch.sequence_range()).then(|| window.rows_of(batch))?;
+        let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
+        Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
+    }
+
+    fn unfetched(newest: RecordPosition) -> Unread {
+        Unread { newest, source: UNFETCHED, start: 0, end: 0, is_closed: true }
+    }
+}
+
 impl<'s> ReadPlan<'s> {
     pub(crate) fn new(
         sources: &'s Sources,
@@ -191,19 +211,27 @@ impl<'s> ReadPlan<'s> {
         window: Window,
         slice_records: usize,
     ) -> ReadPlan<'s> {
-        let in_memory = sources.in_memory().filter_map(|(source, batch)| {
-            let may_hold = sources.arrived().may_hold(batch.collector(), &batch.sequence_range());
-            let rows = may_hold.then(|| window.rows_of(batch))?;
-            let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
-            Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
-        });
+        let in_memory = sources
+            .in_memory()
+            .filter_map(|(source, batch)| Unread::of_sorted(source, batch, &window, sources.arrived()));
         let stored = sources.stored().map(|(source, group)| {
             let newest = window.newest_of(group.time_range());
             Unread { newest, source, start: 0, end: group.records(), is_closed: true }
         });
-        let unread = in_memory.chain(stored).collect();
+        let unfetched = sources.fetches().then(|| Unread::unfetched(window.newest_of(TimeRange::ALL)));
+        let unread = in_memory.chain(stored).chain(unfetched).collect();
         let is_rare = compiled.is_selective();
-        ReadPlan { sources, compiled, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
+        ReadPlan {
+            sources,
+            compiled,
+            window,
+            slice_records,
+            unread,
+            has_passed_over: false,
+            is_ordered: true,
+            is_rare,
+            pages: (0, window.before),
+        }
     }
 
     /// Changes the plan for a query that takes records in any order: row groups need not be sorted.
@@ -235,6 +263,10 @@ impl<'s> ReadPlan<'s> {
             if floor.is_some_and(|floor| unread.newest <= floor) {
                 return Ok(None);
             }
+            if unread.source == UNFETCHED {
+                self.fetch(guard)?;
+                continue;
+            }
             let is_in_vain = unread.is_closed
                 && self.sources.group(unread.source).is_some_and(|group| !self.compiled.may_match(group, guard));
             if is_in_vain {
@@ -259,6 +291,20 @@ impl<'s> ReadPlan<'s> {
             let candidates = self.candidates(&batch, start..unread.end);
             return Ok(Some(NextSlice { source: unread.source, batch, start, end: unread.end, candidates }));
         }
+    }
+
+    /// Replaces the unfetched records, which are the newest unread ones, by their next page and the rest.
+    fn fetch(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
+        let (count, before) = self.pages;
+        let page = self.sources.next_page(before, count, guard)?;
+        self.unread.pop();
+        let Some(NewPage { batches, next }) = page else { return Ok(()) };
+        let (window, arrived) = (&self.window, self.sources.arrived());
+        self.unread
+            .extend(batches.iter().filter_map(|(source, batch)| Unread::of_sorted(*source, batch, window, arrived)));
+        self.unread.extend(next.map(Unread::unfetched));
+        self.pages = (count + 1, next);
+        Ok(())
     }
 
     /// The records of a slice that the query covers. Here, and nowhere else, deleted ones are left out.

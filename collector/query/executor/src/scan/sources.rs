@@ -1,8 +1,10 @@
-//! Where a query's records come from: batches in memory, and row groups of parts, opened when their turn comes.
+//! Where a query's records come from: batches in memory, row groups of parts, and pages of a database. The last two are opened when
+//! their turn comes.
 //!
 //! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
 //! overlap in time; the least recently used is closed to open another.
 
+use super::fetched::{Fetched, NewPage};
 use super::plan::{Arrived, Window};
 use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS};
 use crate::work::Work;
@@ -12,8 +14,8 @@ use engine::manifest::PartEntry;
 use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{CutShort, QueryGuard, Stop};
-use model::{CollectorId, TimeRange};
-use record_store::{RecordColumns, Snapshot};
+use model::{CollectorId, Filter, RecordPosition, TimeRange};
+use record_store::{ExternalRecords, RecordColumns, Snapshot};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,13 +37,15 @@ pub(crate) struct Sources {
     read_before: Cell<BytesRead>,
 }
 
-/// The state that all workers of a scan share. A source's number is its place here, batches first.
+/// The state that all workers of a scan share. A source's number is its place here: batches, row groups, and fetched batches.
 #[derive(Debug, Default)]
 struct SourceList {
     in_memory: Vec<Arc<Batch>>,
     /// The records of those batches that may be inside the window.
     head_records: usize,
     stored: Vec<Stored>,
+    external: Option<Arc<dyn ExternalRecords>>,
+    fetched: Option<Fetched>,
     hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
     arrived: Arrived,
     has_damage: AtomicBool,
@@ -49,6 +53,11 @@ struct SourceList {
 }
 
 impl SourceList {
+    /// The pages that a source belongs to, and its number among their batches.
+    fn fetched(&self, source: usize) -> Option<(&Fetched, usize)> {
+        self.fetched.as_ref().zip(source.checked_sub(self.in_memory.len() + self.stored.len()))
+    }
+
     fn note_unreadable(&self, part: &LivePart, error: &PartError) {
         part.report_damage(error);
         let is_unreachable = error.class() != ErrorClass::Corrupt && part.is_remote();
@@ -137,7 +146,13 @@ impl Picked {
 impl Sources {
     /// Lists the sources that may hold records of the window. A part that cannot be opened is left out, and its damage
     /// noted.
-    pub(crate) fn new(snapshot: &Snapshot, window: &Window, arrived: Arrived, guard: &QueryGuard) -> Sources {
+    pub(crate) fn new(
+        snapshot: &Snapshot,
+        filter: &Filter,
+        window: &Window,
+        arrived: Arrived,
+        guard: &QueryGuard,
+    ) -> Sources {
         let may_hold = |collector, sequences, times, extent| {
             arrived.may_hold(collector, &sequences) && window.may_hold_times(times, extent)
         };
@@ -182,7 +197,28 @@ impl Sources {
                 Err(error) => list.note_unreadable(part, &error),
             }
         }
+        list.external = snapshot.external().map(|external| external.after(&arrived.after));
+        list.fetched = list.external.as_deref().and_then(|external| Fetched::select(external, filter, window, guard));
         Sources { list: Arc::new(SourceList { arrived, ..list }), work: Cell::new(work), ..empty }
+    }
+
+    /// Whether this worker fetches records from a database. Pages follow each other, so only the first one does.
+    pub(super) fn fetches(&self) -> bool {
+        self.worker == 0 && self.list.fetched.is_some()
+    }
+
+    /// Like [`Fetched::next_page`], with the numbers that its batches have here. [`Sources::flaw`] reports a failure.
+    pub(super) fn next_page(
+        &self,
+        before: Option<RecordPosition>,
+        number: usize,
+        guard: &QueryGuard,
+    ) -> Result<Option<NewPage>, Stop> {
+        let Some(fetched) = &self.list.fetched else { return Ok(None) };
+        let (mut page, first) =
+            (fetched.next_page(before, number, guard)?, self.list.in_memory.len() + self.list.stored.len());
+        page.iter_mut().flat_map(|page| &mut page.batches).for_each(|(source, _)| *source += first);
+        Ok(page)
     }
 
     /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
@@ -226,6 +262,9 @@ impl Sources {
         if let Some(batch) = self.list.in_memory.get(source) {
             return Ok(batch.clone());
         }
+        if let Some((fetched, number)) = self.list.fetched(source) {
+            return fetched.batch(number, guard);
+        }
         let mut opened = self.opened.borrow_mut();
         if let Some(place) = opened.iter().position(|opened| opened.source == source) {
             let found = opened.remove(place);
@@ -252,10 +291,12 @@ impl Sources {
     /// The batch that holds these records of a source, given in ascending order, and where the first of them is in it.
     /// For a source in memory it is the whole batch, for a row group only these records.
     pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<Picked, Stop> {
-        if let Some(batch) = self.list.in_memory.get(source) {
-            return Ok(Picked { batch: batch.clone(), is_whole: true, _memory: None });
-        }
-        let group = &self.list.stored[source - self.list.in_memory.len()].group;
+        let Some(group) = self.group(source) else {
+            let batch = self.batch(source, guard)?;
+            // The caller may keep a fetched batch after its page was closed.
+            let memory = self.list.fetched(source).map(|_| guard.reserve(batch.memory_bytes())).transpose()?;
+            return Ok(Picked { batch, is_whole: true, _memory: memory });
+        };
         let share = rows.len() as u64 * PICKED_SHARE;
         let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
         let whole = open_bytes(group);
@@ -308,13 +349,16 @@ impl Sources {
         self.opened_max.set(1);
     }
 
-    /// Closes the row groups that are open.
+    /// Closes the row groups and pages that are open.
     pub(crate) fn close_all(&self) {
+        self.list.fetched.iter().filter(|_| self.fetches()).for_each(|fetched| fetched.close(None));
         self.opened.borrow_mut().drain(..).for_each(|opened| self.close(opened));
     }
 
-    /// Closes all open row groups except this one.
+    /// Closes all open row groups and pages except that of this source.
     pub(crate) fn close_all_but(&self, source: usize) {
+        let kept = self.list.fetched(source).map(|(_, number)| number);
+        self.list.fetched.iter().filter(|_| self.fetches()).for_each(|fetched| fetched.close(kept));
         let mut opened = self.opened.borrow_mut();
         while let Some(place) = opened.iter().position(|opened| opened.source != source) {
             self.close(opened.remove(place));
@@ -373,9 +417,9 @@ impl Sources {
         damaged.or(self.has_unreachable().then_some(CutShort::Unreachable))
     }
 
-    /// True when a part could not be fetched.
+    /// True when a part or a page could not be fetched.
     pub(super) fn has_unreachable(&self) -> bool {
-        self.list.has_unreachable.load(Relaxed)
+        self.list.has_unreachable.load(Relaxed) || self.list.external.as_ref().is_some_and(|all| all.is_incomplete())
     }
 }
 

@@ -19,8 +19,21 @@ use std::sync::{Arc, Weak};
 /// another source.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum SourceId {
-    Batch { address: usize, deleted: u64 },
-    Part { signal: Signal, collector: CollectorId, id: PartId, deleted: u64 },
+    Batch {
+        address: usize,
+        deleted: u64,
+    },
+    Part {
+        signal: Signal,
+        collector: CollectorId,
+        id: PartId,
+        deleted: u64,
+    },
+    /// The newest records in a database. `period` changes as further ones arrive.
+    External {
+        signal: Signal,
+        period: i64,
+    },
     Families,
     History,
     Bridge(NameKind, Box<str>),
@@ -28,7 +41,7 @@ pub(super) enum SourceId {
 
 impl SourceId {
     pub(super) fn has_records(&self) -> bool {
-        matches!(self, SourceId::Batch { .. } | SourceId::Part { .. })
+        matches!(self, SourceId::Batch { .. } | SourceId::Part { .. } | SourceId::External { .. })
     }
 }
 

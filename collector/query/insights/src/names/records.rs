@@ -2,7 +2,7 @@
 //!
 //! Services, operations and the keys of attributes are complete: they come from narrow columns of every row group.
 //! Values are counted in a few row groups of a part, and the fields inside bodies and nested attributes in a few records
-//! of those. All reading goes through the scan, which leaves out deleted records and reports damage.
+//! of those. Of a database, only the newest records are read. All reading goes through the scan, which leaves out deleted records and reports damage.
 //!
 //! Start at [`RecordSource::read`].
 
@@ -10,14 +10,16 @@ use super::catalog::{Source, SourceId};
 use super::field_tally::{FieldTallies, Sample};
 use super::{Name, NameKind};
 use crate::limits::{
-    NAME_BYTES_MAX, NAMES_REMOTE_BYTES_MAX, NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE,
-    SOURCE_OPERATIONS_MAX,
+    NAME_BYTES_MAX, NAMES_EXTERNAL_PERIOD_NANOS, NAMES_EXTERNAL_RECORDS_MAX, NAMES_REMOTE_BYTES_MAX,
+    NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE, SOURCE_OPERATIONS_MAX,
 };
 use basics::{Reservation, TextHash};
 use engine::AttributeColumn;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard};
-use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
+use model::{
+    Field, Filter, Record, RecordField, RecordPosition, ServiceId, Signal, Stream, Telemetry, TimeRange, Value,
+};
 use record_store::{LivePart, RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -72,7 +74,12 @@ pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSour
             snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
         }
     });
-    batches.chain(parts)
+    let external = snapshot.external().and_then(|external| external.times()).map(|times| RecordSource {
+        id: SourceId::External { signal, period: times.end.0 / NAMES_EXTERNAL_PERIOD_NANOS },
+        source: source(times, Weak::new()),
+        snapshot: snapshot.restricted_to(&[], &[]).with_external(snapshot.external().cloned()),
+    });
+    batches.chain(parts).chain(external)
 }
 
 /// All parts on the local disk, and the newest of those that must be fetched.
@@ -93,7 +100,8 @@ impl RecordSource {
         // The scan reports a part whose row groups cannot be listed.
         let groups = self.snapshot.parts().first().and_then(|part| part.part().groups().ok());
         let group_step = groups.map_or(1, |groups| groups.len().div_ceil(SAMPLED_GROUPS).max(1));
-        let make = || NameCounter::new(self.snapshot.signal(), group_step);
+        let records_left = self.snapshot.external().map_or(usize::MAX, |_| NAMES_EXTERNAL_RECORDS_MAX);
+        let make = || Ok(NameCounter { records_left, ..NameCounter::new(self.snapshot.signal(), group_step)? });
         let scan = scan_all(&self.snapshot, &Filter::All, TimeRange::ALL, guard, make)?;
         let mut names: HashMap<Name, u64> = HashMap::new();
         let mut truncated = Vec::new();
@@ -111,6 +119,8 @@ struct NameCounter {
     signal: Signal,
     /// Values are counted in one of this many row groups.
     group_step: usize,
+    /// The scan ends after this many more records.
+    records_left: usize,
     /// By their addresses, with their numbers of records.
     streams: HashMap<usize, (Arc<Stream>, u64), TextHash>,
     /// Spans by service and name.
@@ -128,6 +138,7 @@ impl NameCounter {
         Ok(NameCounter {
             signal,
             group_step,
+            records_left: usize::MAX,
             streams: HashMap::default(),
             operations: HashMap::new(),
             has_more_operations: false,
@@ -277,6 +288,7 @@ impl Accumulator for NameCounter {
 
     /// Reads more columns than `touch`. That is safe because all names of a damaged source are discarded.
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.records_left = self.records_left.saturating_sub(matches.count());
         self.count_streams_and_operations(matches, held)?;
         let is_sampled = matches.columns().batch().group().is_none_or(|group| group.number() % self.group_step == 0);
         let sample = is_sampled.then_some(Sample::OneOf(self.group_step as u64));
@@ -290,6 +302,10 @@ impl Accumulator for NameCounter {
             }
         }
         Ok(())
+    }
+
+    fn wants_more(&mut self, _frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(self.records_left > 0)
     }
 
     fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {

@@ -5,9 +5,11 @@ use model::{Attributes, EntityRef, Stream, Value};
 
 /// A stream as the columns `resource` and `scope` hold it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct StreamTexts {
-    pub(crate) resource: String,
-    pub(crate) scope: String,
+pub struct StreamTexts {
+    /// The attributes of the resource.
+    pub resource: String,
+    /// All other fields.
+    pub scope: String,
 }
 
 const NAME: &str = "name";
@@ -20,7 +22,7 @@ const RESOURCE_DROPPED: &str = "resource_dropped_attributes";
 const ENTITIES: &str = "entities";
 
 /// Writes a stream. What is empty is left out.
-pub(crate) fn write(stream: &Stream) -> StreamTexts {
+pub fn write(stream: &Stream) -> StreamTexts {
     let mut scope = Attributes::new();
     let text = |text: &str| Some(Value::Str(text.into())).filter(|_| !text.is_empty());
     let number = |number: u32| Some(Value::Int(i64::from(number))).filter(|_| number != 0);
@@ -50,7 +52,7 @@ fn entity(entity: &EntityRef) -> Value {
 }
 
 /// Parses a stream; `None` for texts that [`write`] cannot produce.
-pub(crate) fn read(resource: &str, scope: &str) -> Option<Stream> {
+pub fn read(resource: &str, scope: &str) -> Option<Stream> {
     let mut stream = Stream { resource: map(Value::parse_text_form(resource)?)?, ..Stream::default() };
     for (name, value) in map(Value::parse_text_form(scope)?)? {
         match &*name {

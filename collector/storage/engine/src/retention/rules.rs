@@ -48,7 +48,7 @@ pub struct TenantRetention<'a> {
 
 /// How long the records of one stream are kept: those without a level, and those of each level.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct StreamRetention([Duration; Level::ALL.len() + 1]);
+pub struct StreamRetention([Duration; Level::ALL.len() + 1]);
 
 impl std::fmt::Debug for RetentionRules {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -104,7 +104,8 @@ impl TenantRetention<'_> {
         !self.is_uniform() && self.rules.iter().any(|rule| !rule.levels.is_empty())
     }
 
-    pub(crate) fn of_stream(&self, stream: &Stream) -> StreamRetention {
+    /// How long the records of a stream are kept, apart from the spans of failed traces.
+    pub fn of_stream(&self, stream: &Stream) -> StreamRetention {
         let rules: Vec<_> = self.rules.iter().filter(|rule| rule.matches_stream(stream)).collect();
         StreamRetention(std::array::from_fn(|place| {
             let level = place.checked_sub(1).map(|place| Level::ALL[place]);
@@ -115,7 +116,8 @@ impl TenantRetention<'_> {
 }
 
 impl StreamRetention {
-    pub(crate) fn of_severity(&self, severity: Severity) -> Duration {
+    /// How long a record of this severity is kept.
+    pub fn of_severity(&self, severity: Severity) -> Duration {
         // Each level has four severities.
         self.0[usize::from(severity.0.div_ceil(4)).min(Level::ALL.len())]
     }

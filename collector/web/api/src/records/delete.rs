@@ -104,6 +104,10 @@ async fn by_post(
     if state.store.is_replaying() && !params.dry_run && !params.partial {
         return Err(nothing_deleted(CutShort::Replaying));
     }
+    if state.store.has_external() && !params.dry_run {
+        let message = "nothing was deleted: records in ClickHouse cannot be deleted through Outrigger yet; run DELETE in ClickHouse";
+        return Err(ApiError::new(ErrorClass::Invalid, message));
+    }
     let started = state.clock.monotonic();
     if !params.dry_run {
         state.require_writable()?;
@@ -160,7 +164,7 @@ fn nothing_deleted(reason: CutShort) -> ApiError {
     let why = match reason {
         CutShort::Replaying => "the write-ahead log is still being replayed after a restart; try again later",
         CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
-        CutShort::Unreachable => "a part could not be fetched from the bucket; try again",
+        CutShort::Unreachable => "some data could not be fetched from remote storage; try again",
         CutShort::Memory => "query memory is exhausted; try again, or delete shorter ranges",
         CutShort::Deadline => "the search timed out; delete shorter ranges",
     };

@@ -135,7 +135,7 @@ fn explained(reason: CutShort) -> &'static str {
     match reason {
         CutShort::Replaying => "the newest records are still being replayed after a restart",
         CutShort::Damaged => "a stored part is damaged; see the collector's log",
-        CutShort::Unreachable => "a stored part could not be fetched from the bucket in time; try again",
+        CutShort::Unreachable => "some data could not be fetched from remote storage in time; try again",
         CutShort::Memory => "the query exceeded collector.query.memory; request fewer lines or series",
         CutShort::Deadline => "the query exceeded collector.query.timeout; use a shorter time range",
     }

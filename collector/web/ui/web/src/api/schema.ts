@@ -3240,7 +3240,7 @@ export interface components {
         };
         /**
          * @description Why the result is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
-         *     gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
+         *     gaps. With `replaying`, `damaged` and `unreachable` (some data could not be fetched from remote storage) records may be missing
          *     anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
          * @enum {string|null}
          */

@@ -37,8 +37,8 @@ const KOREAN: [english: string, korean: string][] = [
   ],
   ['the bucket has malformed {}', '버킷에 있는 {} 데이터가 손상되었습니다'],
   [
-    'the incident cannot be saved: parts of this range could not be fetched from the bucket; try again',
-    '이 구간의 일부 데이터를 버킷에서 가져오지 못해 저장하지 못했습니다. 다시 시도하세요',
+    'the incident cannot be saved: parts of this range could not be fetched from remote storage; try again',
+    '이 구간의 일부 데이터를 원격 저장소에서 가져오지 못해 저장하지 못했습니다. 다시 시도하세요',
   ],
   // An incident file
   ['an incident file is read-only', '장애 파일은 읽기 전용입니다'],

@@ -12,7 +12,7 @@ const text = texts({
     cut: {
       replaying: 'Partial results: the server is still replaying its write-ahead log after a restart.',
       damaged: 'Partial results: some stored data is damaged. Run “outrigger data check” for details.',
-      unreachable: 'Partial results: some data could not be fetched from the bucket.',
+      unreachable: 'Partial results: some data could not be fetched from remote storage.',
       missing: 'Results may be partial: another collector is unreachable or lagging.',
       memory: 'Partial results: the query reached the memory limit.',
       deadline: 'Partial results: the query timed out.',
@@ -29,7 +29,7 @@ const text = texts({
     cut: {
       replaying: '재시작 후 WAL을 복구하는 중이라 일부 레코드가 누락되었습니다.',
       damaged: '저장소 일부가 손상되어 일부 레코드가 누락되었습니다. “outrigger data check”로 확인하세요.',
-      unreachable: '버킷에서 일부 데이터를 가져오지 못해 일부 레코드가 누락되었습니다.',
+      unreachable: '원격 저장소에서 일부 데이터를 가져오지 못해 일부 레코드가 누락되었습니다.',
       missing: '다른 컬렉터가 응답하지 않거나 동기화가 지연되어 일부 레코드가 누락될 수 있습니다.',
       memory: '쿼리 메모리 한도에 도달해 일부 결과만 표시합니다.',
       deadline: '쿼리 시간이 초과되어 일부 결과만 표시합니다.',

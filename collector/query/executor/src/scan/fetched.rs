@@ -1,0 +1,169 @@
+//! The records that a scan fetches from a database, page by page, the newest first.
+//!
+//! Each batch of a page is a source. The latest pages stay in memory. An earlier one is fetched again when a query returns to its
+//! records, and it must then have the same ones.
+//!
+//! Start at [`Fetched::next_page`].
+
+use super::plan::Window;
+use crate::limits::{FETCHED_PAGES_MAX, PAGE_BYTES, PAGE_MEMORY_PER_BYTE, PAGE_RECORDS, PAGE_SHARE_OF_MEMORY};
+use basics::Reservation;
+use engine::Batch;
+use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
+use model::{Filter, RecordPosition, Stream};
+use parking_lot::Mutex;
+use record_store::{ExternalPages, ExternalRecords, Page, PageRequest, RecordColumns, Selection};
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+
+const UNREACHABLE: Stop = Stop::CutShort(CutShort::Unreachable);
+
+/// The pages of one selection. Its sources are numbered from 0, in the order in which they were first fetched.
+#[derive(Debug)]
+pub(super) struct Fetched {
+    pages: Box<dyn ExternalPages>,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    known: Vec<KnownPage>,
+    /// The most recently used last.
+    open: VecDeque<OpenPage>,
+    /// Accumulators know streams, and lists of them, by their addresses. So these must not be reused during a scan.
+    streams: Vec<Arc<[Arc<Stream>]>>,
+    memory: Option<Reservation>,
+}
+
+#[derive(Debug, Clone)]
+struct KnownPage {
+    /// Fetches exactly its records.
+    request: PageRequest,
+    sources: Range<usize>,
+    /// The number of records in each batch, and the position of its oldest one.
+    outline: Vec<(usize, RecordPosition)>,
+    bytes: u64,
+}
+
+#[derive(Debug)]
+struct OpenPage {
+    sources: Range<usize>,
+    batches: Vec<Arc<Batch>>,
+    _memory: Reservation,
+}
+
+/// A page that was fetched for the first time.
+#[derive(Debug)]
+pub(super) struct NewPage {
+    /// Each with its number.
+    pub(super) batches: Vec<(usize, Arc<Batch>)>,
+    /// The position of its oldest record, if older ones may follow.
+    pub(super) next: Option<RecordPosition>,
+}
+
+impl Fetched {
+    /// `None` if the database has no records in the window.
+    pub(super) fn select(
+        records: &dyn ExternalRecords,
+        filter: &Filter,
+        window: &Window,
+        guard: &QueryGuard,
+    ) -> Option<Fetched> {
+        let judge = &|filter: &Filter, batches: &[Batch]| verdicts(filter, batches, guard);
+        let pages = records.select(Selection { filter, range: window.range, since: window.since, judge }, guard)?;
+        Some(Fetched { pages, state: Mutex::default() })
+    }
+
+    /// Fetches the newest records before a position. Pages grow with their `number`, so that a short search fetches little.
+    ///
+    /// Returns `None` if the database has failed.
+    pub(super) fn next_page(
+        &self,
+        before: Option<RecordPosition>,
+        number: usize,
+        guard: &QueryGuard,
+    ) -> Result<Option<NewPage>, Stop> {
+        let records_max = PAGE_RECORDS[number.min(PAGE_RECORDS.len() - 1)];
+        let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());
+        let request = PageRequest { before, records_max, bytes_max };
+        let Some((page, memory)) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)? else {
+            return Ok(None);
+        };
+        let (outline, next, mut state) = (outline_of(&page), page.next, self.state.lock());
+        let first = state.known.last().map_or(0, |last| last.sources.end);
+        let (sources, records_max) = (first..first + outline.len(), outline.iter().map(|(records, _)| records).sum());
+        let request = PageRequest { before, records_max, bytes_max: u64::MAX };
+        state.known.push(KnownPage { request, sources: sources.clone(), outline, bytes: memory.bytes() });
+        Ok(Some(NewPage { batches: sources.clone().zip(state.open(page, sources, memory)).collect(), next }))
+    }
+
+    /// The batch of a source.
+    pub(super) fn batch(&self, source: usize, guard: &QueryGuard) -> Result<Arc<Batch>, Stop> {
+        let mut state = self.state.lock();
+        let place = state.open.iter().position(|page| page.sources.contains(&source));
+        if let Some(page) = place.and_then(|place| state.open.remove(place)) {
+            let batch = page.batches[source - page.sources.start].clone();
+            state.open.push_back(page);
+            return Ok(batch);
+        }
+        let known = state.known[state.known.partition_point(|page| page.sources.end <= source)].clone();
+        drop(state);
+        let (page, memory) =
+            self.fetch(known.request, known.bytes * PAGE_MEMORY_PER_BYTE, guard)?.ok_or(UNREACHABLE)?;
+        if outline_of(&page) != known.outline {
+            return Err(UNREACHABLE);
+        }
+        let place = source - known.sources.start;
+        Ok(self.state.lock().open(page, known.sources, memory).swap_remove(place))
+    }
+
+    /// Frees the pages in memory, except the one with the source `kept`.
+    pub(super) fn close(&self, kept: Option<usize>) {
+        self.state.lock().open.retain(|page| kept.is_some_and(|kept| page.sources.contains(&kept)));
+    }
+
+    /// `bytes` are reserved while the page is read. The lock is not held then, because the thread may be parked.
+    fn fetch(&self, request: PageRequest, bytes: u64, guard: &QueryGuard) -> Result<Option<(Page, Reservation)>, Stop> {
+        while guard.free_bytes() < bytes && self.state.lock().open.pop_front().is_some() {}
+        let mut memory = guard.reserve(bytes)?;
+        let Some(page) = self.pages.page(request, guard) else { return guard.check().map(|()| None) };
+        let held = page.batches.iter().map(|batch| batch.memory_bytes() + size_of_val(batch.streams()) as u64).sum();
+        memory.shrink_to(held);
+        if memory.try_grow_to(held) { Ok(Some((page, memory))) } else { Err(Stop::OUT_OF_MEMORY) }
+    }
+}
+
+impl State {
+    fn open(&mut self, page: Page, sources: Range<usize>, mut memory: Reservation) -> Vec<Arc<Batch>> {
+        self.streams.extend(page.batches.iter().map(Batch::shared_streams));
+        let of_streams = memory.split_off(page.batches.iter().map(|batch| size_of_val(batch.streams()) as u64).sum());
+        match &mut self.memory {
+            Some(all) => all.absorb(of_streams),
+            None => self.memory = Some(of_streams),
+        }
+        let batches: Vec<Arc<Batch>> = page.batches.into_iter().map(Arc::new).collect();
+        if self.open.len() >= FETCHED_PAGES_MAX {
+            self.open.pop_front();
+        }
+        self.open.push_back(OpenPage { sources, batches: batches.clone(), _memory: memory });
+        batches
+    }
+}
+
+fn outline_of(page: &Page) -> Vec<(usize, RecordPosition)> {
+    page.batches.iter().map(|batch| (batch.len(), batch.position(0))).collect()
+}
+
+fn verdicts(filter: &Filter, batches: &[Batch], guard: &QueryGuard) -> Option<Vec<bool>> {
+    let (compiled, mut all) = (CompiledFilter::compile(filter).ok()?, Vec::new());
+    for batch in batches {
+        for start in (0..batch.len()).step_by(guard.slice_records()) {
+            let slice = Slice::new(RecordColumns::of(batch), start..batch.len().min(start + guard.slice_records()));
+            let (first, count) = (all.len(), slice.rows().len());
+            all.resize(first + count, false);
+            compiled.matches(slice, RowBitmap::first(count), guard).ok()?.for_each_row(|row| all[first + row] = true);
+        }
+    }
+    Some(all)
+}

@@ -1,0 +1,201 @@
+//! Sends statements to the HTTP interface of one server, which passes them on to the shards.
+//!
+//! Always true:
+//! - an insert returns only when every shard has written its rows;
+//! - ClickHouse cancels a read when its future is dropped, because that closes the connection.
+//!
+//! Start at [`Client::select`].
+
+use crate::error::ClickHouseError;
+use crate::limits::{
+    CONNECT_TIMEOUT, ERROR_BYTES_MAX, IDLE_CONNECTIONS_MAX, LOOKUP_BYTES_MAX, LOOKUP_TIMEOUT, WRITE_TIMEOUT,
+};
+use crate::row_binary::RowReader;
+use crate::statement::Statement;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
+use http::{HeaderName, Request};
+use http_body_util::{BodyExt, Full};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use service::Secret;
+use service::http_client::{HttpClient, Incoming};
+use service::tls::{ClientTlsFiles, client_config};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Without the first two, ClickHouse acknowledges an insert before the shards have it. Late records may be of many days.
+const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&skip_unavailable_shards=0&insert_deduplicate=0\
+    &max_partitions_per_insert_block=0&wait_end_of_query=1";
+/// A replica that lags would have a commit without its records.
+const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
+    &select_sequential_consistency=1";
+/// Separates the fields of a form. No field has a line that begins with two hyphens.
+const BOUNDARY: &str = "outrigger-field";
+
+/// Where ClickHouse is, and who connects.
+#[derive(Debug, Clone)]
+pub struct ClientSettings {
+    /// `http://host:port` or `https://host:port`, possibly with a path.
+    pub url: String,
+    /// The database of the tables. It must pass [`is_identifier`](crate::is_identifier).
+    pub database: String,
+    /// The user.
+    pub user: String,
+    /// The file with the user's password; `None` for no password.
+    pub password_file: Option<PathBuf>,
+    /// The certificates to trust instead of the system's.
+    pub ca_file: Option<PathBuf>,
+    /// The most memory of one read on each server.
+    pub query_memory_bytes: u64,
+}
+
+/// A pool of connections to one server. Clones share it.
+#[derive(Debug, Clone)]
+pub struct Client {
+    http: HttpClient,
+    settings: ClientSettings,
+    authorization: Secret<String>,
+}
+
+/// The shards that a read needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shards {
+    All,
+    /// ClickHouse does not say whether it has left one out.
+    Reachable,
+}
+
+/// The response to a read.
+#[derive(Debug)]
+pub(crate) struct Rows {
+    pub(crate) bytes: Vec<u8>,
+    /// False when the rest was not read; the last row may then be cut.
+    pub(crate) is_whole: bool,
+}
+
+impl Client {
+    /// Reads the password and the certificates. Does not connect yet.
+    pub fn new(settings: ClientSettings) -> Result<Client, ClickHouseError> {
+        let read = |path: &PathBuf| {
+            Secret::read(path).map_err(|source| ClickHouseError::PasswordFile { path: path.clone(), source })
+        };
+        let password = settings.password_file.as_ref().map(read).transpose()?;
+        let credentials = format!("{}:{}", settings.user, password.as_ref().map_or("", |one| one.expose()));
+        let files = ClientTlsFiles { ca: settings.ca_file.clone(), identity: None };
+        let tls = settings.url.starts_with("https://").then(|| client_config(&files)).transpose()?;
+        Ok(Client {
+            http: HttpClient::parallel(tls, CONNECT_TIMEOUT, IDLE_CONNECTIONS_MAX),
+            authorization: Secret::new(format!("Basic {}", BASE64_STANDARD.encode(credentials))),
+            settings,
+        })
+    }
+
+    pub(crate) fn database(&self) -> &str {
+        &self.settings.database
+    }
+
+    /// The full name of a table.
+    pub(crate) fn table(&self, name: &str) -> String {
+        format!("`{}`.{name}", self.settings.database)
+    }
+
+    /// Runs a statement that changes something. `rows` are those of an insert, compressed with zstd.
+    pub(crate) async fn execute(&self, sql: &str, rows: Option<Bytes>) -> Result<(), ClickHouseError> {
+        let query = format!("{WRITE_SETTINGS}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
+        let header = rows.is_some().then(|| (CONTENT_ENCODING, "zstd".to_owned()));
+        let header = header.unwrap_or_else(|| (http::header::CONTENT_LENGTH, "0".to_owned()));
+        let run = async {
+            let body = self.send(&query, header, rows.unwrap_or_default()).await?;
+            self.read(body, LOOKUP_BYTES_MAX).await.map(drop)
+        };
+        tokio::time::timeout(WRITE_TIMEOUT, run).await.map_err(|error| self.unreachable(error))?
+    }
+
+    /// Runs a read, and returns its rows up to about `bytes_max`. ClickHouse ends it soon after `within`; the caller keeps its own
+    /// deadline.
+    pub(crate) async fn select(
+        &self,
+        statement: &Statement,
+        shards: Shards,
+        within: Duration,
+        bytes_max: u64,
+    ) -> Result<Rows, ClickHouseError> {
+        let query = format!(
+            "{READ_SETTINGS}&skip_unavailable_shards={}&max_execution_time={}&max_memory_usage={}",
+            u8::from(shards == Shards::Reachable),
+            within.as_secs().min(u32::MAX.into()) + 2,
+            self.settings.query_memory_bytes,
+        );
+        // A URL would be too short for long lists.
+        let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
+        let field = |(name, value)| {
+            format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
+        };
+        let form = fields.map(field).collect::<String>() + &format!("--{BOUNDARY}--\r\n");
+        let header = (CONTENT_TYPE, format!("multipart/form-data; boundary={BOUNDARY}"));
+        self.read(self.send(&query, header, form.into()).await?, bytes_max).await
+    }
+
+    /// Reads all rows of a statement about the small tables.
+    pub(crate) async fn look_up<T>(
+        &self,
+        statement: &Statement,
+        shards: Shards,
+        row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
+    ) -> Result<Vec<T>, ClickHouseError> {
+        let rows =
+            tokio::time::timeout(LOOKUP_TIMEOUT, self.select(statement, shards, LOOKUP_TIMEOUT, LOOKUP_BYTES_MAX));
+        match rows.await.map_err(|error| self.unreachable(error))?? {
+            Rows { is_whole: false, .. } => Err(ClickHouseError::Malformed("it is too long")),
+            Rows { bytes, .. } => RowReader(&bytes).all(row).ok_or(ClickHouseError::Malformed("a row is invalid")),
+        }
+    }
+
+    async fn send(&self, query: &str, header: (HeaderName, String), body: Bytes) -> Result<Incoming, ClickHouseError> {
+        let request = Request::post(format!("{}/?{query}", self.settings.url.trim_end_matches('/')))
+            .header(AUTHORIZATION, self.authorization.expose())
+            .header(header.0, header.1)
+            .body(Full::new(body));
+        let request = request.map_err(|error| self.unreachable(error))?;
+        let (head, body) = self.http.request(request).await.map_err(|error| self.unreachable(error))?.into_parts();
+        let code = head.headers.get("x-clickhouse-exception-code").and_then(|code| code.to_str().ok()?.parse().ok());
+        match code {
+            None if head.status.is_success() && head.headers.contains_key("x-clickhouse-summary") => Ok(body),
+            None => Err(ClickHouseError::OtherServer { url: self.settings.url.clone(), status: head.status.as_u16() }),
+            Some(code) => {
+                let text = self.read(body, ERROR_BYTES_MAX as u64).await.map(|rows| rows.bytes).unwrap_or_default();
+                let text = String::from_utf8_lossy(&text[..text.len().min(ERROR_BYTES_MAX)]);
+                Err(self.refusal(code, text.split_whitespace().collect::<Vec<_>>().join(" ")))
+            }
+        }
+    }
+
+    /// After an error within a response, ClickHouse closes the connection without ending the body.
+    async fn read(&self, mut body: Incoming, bytes_max: u64) -> Result<Rows, ClickHouseError> {
+        let mut bytes = Vec::new();
+        while let Some(frame) = body.frame().await {
+            let frame = frame.map_err(|error| self.unreachable(error.without_url()))?;
+            bytes.extend_from_slice(frame.data_ref().map_or(&[][..], |data| data));
+            if bytes.len() as u64 > bytes_max {
+                return Ok(Rows { bytes, is_whole: false });
+            }
+        }
+        Ok(Rows { bytes, is_whole: true })
+    }
+
+    /// The codes are those of `system.errors`.
+    fn refusal(&self, code: u32, message: String) -> ClickHouseError {
+        match code {
+            192..=194 | 516 => ClickHouseError::Credentials { user: self.settings.user.clone() },
+            164 | 497 => ClickHouseError::Rights(message),
+            60 | 81 => ClickHouseError::NoTable(message),
+            32 | 209 | 210 | 279 | 519 => ClickHouseError::Shard(message),
+            _ => ClickHouseError::Refused(message),
+        }
+    }
+
+    fn unreachable(&self, source: impl std::error::Error + Send + Sync + 'static) -> ClickHouseError {
+        ClickHouseError::Unreachable { url: self.settings.url.clone(), source: Box::new(source) }
+    }
+}

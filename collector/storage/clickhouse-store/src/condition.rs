@@ -1,0 +1,328 @@
+//! Translates a filter into a condition in SQL that selects all its matches, and few other records.
+//!
+//! Each part of a filter has two bounds: the records that may match, and those that surely do. `NOT` swaps them. A part without a
+//! translation may match every record and surely matches none.
+//!
+//! Fields with few values, such as the level or anything about a stream, are not translated. The scan's own filter judges a probe
+//! record for each value, and the SQL lists the values that pass.
+//!
+//! Start at [`condition`].
+
+use crate::limits::{CONDITION_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
+use crate::rows::{Row, batches_of};
+use crate::schema::SEARCHED;
+use crate::statement::Parameters;
+use crate::words::Needed;
+use model::{
+    Amount, AmountKind, AttributeScope, Comparison, Field, Filter, Literal, RecordField, Signal, Stream, TextTarget,
+    ValueKind, path,
+};
+use record_store::Judge;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const ALL: &str = "1";
+const NONE: &str = "0";
+const STR: u8 = ValueKind::Str as u8;
+/// Bytes, arrays and maps have this kind or a higher one.
+const NESTED: u8 = ValueKind::Bytes as u8;
+/// Severities are the largest set of numbers that a field has.
+const NUMBERS: u8 = 25;
+/// ClickHouse may read a decimal number one bit off, and compares integers as doubles here.
+const TOLERANCE: f64 = 1e-9;
+
+/// The streams of a range by their ids.
+pub(crate) type Streams = BTreeMap<u64, Arc<Stream>>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Bound {
+    /// True for every match.
+    Maybe,
+    /// True only for matches.
+    Surely,
+}
+
+struct Translator<'a> {
+    signal: Signal,
+    parameters: Parameters,
+    judge: Judge<'a>,
+    list_streams: &'a dyn Fn() -> Option<Streams>,
+    /// The ids of the streams, and a probe record for each.
+    stream_probes: OnceCell<Option<(Vec<u64>, Vec<engine::Batch>)>>,
+}
+
+/// Translates a filter, and adds its values to `parameters`. `list_streams` returns all streams of the range, if it can.
+pub(crate) fn condition(
+    filter: &Filter,
+    signal: Signal,
+    parameters: &mut Parameters,
+    judge: Judge<'_>,
+    list_streams: &dyn Fn() -> Option<Streams>,
+) -> String {
+    let mut translator =
+        Translator { signal, parameters: parameters.clone(), judge, list_streams, stream_probes: OnceCell::new() };
+    let sql = translator.bound(filter, Bound::Maybe);
+    if sql.len() as u64 > CONDITION_BYTES_MAX || !translator.parameters.fit() {
+        return ALL.to_owned();
+    }
+    *parameters = translator.parameters;
+    sql
+}
+
+impl Bound {
+    fn unknown(self) -> String {
+        if self == Bound::Maybe { ALL } else { NONE }.to_owned()
+    }
+}
+
+impl Translator<'_> {
+    fn bound(&mut self, filter: &Filter, bound: Bound) -> String {
+        let field = match filter {
+            Filter::All => return ALL.to_owned(),
+            Filter::And(all) => return all_of(all.iter().map(|one| self.bound(one, bound))),
+            Filter::Or(all) => return any_of(all.iter().map(|one| self.bound(one, bound))),
+            Filter::Not(inner) => {
+                return not(&self.bound(inner, if bound == Bound::Maybe { Bound::Surely } else { Bound::Maybe }));
+            }
+            Filter::Text { target, .. }
+            | Filter::Exact { target, .. }
+            | Filter::Wildcard { target, .. }
+            | Filter::Regex { target, .. } => match target {
+                TextTarget::Anywhere => &Field::Body,
+                TextTarget::Field(field) | TextTarget::Printed(field) => field,
+            },
+            Filter::Equals { field, .. }
+            | Filter::OneOf { field, .. }
+            | Filter::InIpRange { field, .. }
+            | Filter::Exists(field)
+            | Filter::Compare { field, .. } => field,
+        };
+        self.of_field(field, filter, bound).unwrap_or_else(|| bound.unknown())
+    }
+
+    fn of_field(&mut self, field: &Field, filter: &Filter, bound: Bound) -> Option<String> {
+        let is_span = self.signal == Signal::Spans;
+        match field {
+            Field::Service
+            | Field::ScopeName
+            | Field::Record(RecordField::ScopeVersion)
+            | Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _) => self.of_streams(filter),
+            Field::Record(RecordField::Kind) if is_span => self.of_numbers(filter, "kind", 6, |row| &mut row.kind),
+            Field::Record(RecordField::Status) if is_span => {
+                self.of_numbers(filter, "status", 3, |row| &mut row.status)
+            }
+            Field::Level => self.of_level(filter, bound),
+            Field::TraceId => self.of_id(filter, "trace_id", 16),
+            Field::SpanId => self.of_id(filter, "span_id", 8),
+            Field::Record(RecordField::Duration) if is_span && bound == Bound::Maybe => match filter {
+                Filter::Compare {
+                    comparison,
+                    literal: Literal::Amount(Amount { kind: AmountKind::Duration, quantity }),
+                    ..
+                } => Some(self.compared("toFloat64(duration)", *comparison, *quantity)),
+                _ => None,
+            },
+            Field::Body | Field::Record(RecordField::Name) => (bound == Bound::Maybe).then(|| self.has_words(filter)),
+            Field::Attribute(key) if bound == Bound::Maybe => {
+                Some(any_of([self.may_have(key, filter), self.of_streams(filter)?]))
+            }
+            Field::Scoped(AttributeScope::Record, key) if bound == Bound::Maybe => Some(self.may_have(key, filter)),
+            Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) => self.surely_has(key, filter),
+            Field::Time | Field::EventName | Field::Record(_) | Field::BodyPath(_) => None,
+        }
+    }
+
+    /// The streams in which a record without attributes matches.
+    fn of_streams(&mut self, filter: &Filter) -> Option<String> {
+        let probes = self.stream_probes.get_or_init(|| {
+            let streams = (self.list_streams)()?;
+            let rows = Vec::from_iter((0..).zip(streams.keys()).map(|(number, id)| Row::probe(number, *id)));
+            Some((
+                streams.keys().copied().collect(),
+                batches_of(self.signal, rows.iter(), &|id| streams.get(&id).cloned())?,
+            ))
+        });
+        let (ids, probes) = probes.as_ref()?;
+        let verdicts = (self.judge)(filter, probes)?;
+        let with = |verdict: bool| {
+            Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, own)| **own == verdict).map(|(id, _)| id))
+        };
+        let (passed, failed) = (with(true), with(false));
+        match (passed.len(), failed.len()) {
+            (0, _) => Some(NONE.to_owned()),
+            (_, 0) => Some(ALL.to_owned()),
+            (..=STREAMS_PER_PARAMETER_MAX, _) => Some(format!("stream IN {}", self.parameters.list("UInt64", passed))),
+            (_, ..=STREAMS_PER_PARAMETER_MAX) => {
+                Some(format!("stream NOT IN {}", self.parameters.list("UInt64", failed)))
+            }
+            _ => None,
+        }
+    }
+
+    /// The values of a column below `count` with which an otherwise empty record matches.
+    fn of_numbers(
+        &mut self,
+        filter: &Filter,
+        column: &str,
+        count: u8,
+        place: impl for<'r> Fn(&'r mut Row<'static>) -> &'r mut u8,
+    ) -> Option<String> {
+        let probe = |number: u8| {
+            let mut row = Row::probe(number.into(), 0);
+            *place(&mut row) = number;
+            row
+        };
+        let rows = Vec::from_iter((0..count).map(probe));
+        let verdicts = (self.judge)(filter, &batches_of(self.signal, rows.iter(), &|_| Some(Arc::default()))?)?;
+        let passed = Vec::from_iter((0..count).zip(verdicts).filter_map(|(number, passes)| passes.then_some(number)));
+        Some(if passed.is_empty() {
+            NONE.to_owned()
+        } else {
+            format!("{column} IN {}", self.parameters.list("UInt8", passed))
+        })
+    }
+
+    /// A level has a name, and may have the text that its sender wrote.
+    fn of_level(&mut self, filter: &Filter, bound: Bound) -> Option<String> {
+        let by_name = self.of_numbers(filter, "severity", NUMBERS, |row| &mut row.severity)?;
+        if bound == Bound::Surely || self.signal == Signal::Spans || matches!(filter, Filter::Compare { .. }) {
+            return Some(by_name);
+        }
+        let Needed { words, pieces } = needed_by(filter);
+        let has = words
+            .iter()
+            .chain(&pieces)
+            .map(|word| format!("position(lower(severity_text), {}) > 0", self.parameters.text(word)));
+        let by_text = any_of([all_of(has), r"match(severity_text, '[^ -\\[\\]-~]')".to_owned()]);
+        Some(any_of([by_name, all_of(["notEmpty(severity_text)".to_owned(), by_text])]))
+    }
+
+    fn of_id(&mut self, filter: &Filter, column: &str, bytes: usize) -> Option<String> {
+        let is_id = |text: &str| text.len() == 2 * bytes && hex::decode(text).is_ok();
+        let ids: Vec<String> = match filter {
+            Filter::Exists(_) => return Some(format!("notEmpty({column})")),
+            Filter::Text { term, .. } if is_id(&term.text) => vec![term.text.to_ascii_lowercase()],
+            _ => whole_values(filter)?.iter().map(ToString::to_string).collect(),
+        };
+        let is_possible =
+            |id: &&String| is_id(id) && **id == id.to_ascii_lowercase() && id.bytes().any(|digit| digit != b'0');
+        let ids = Vec::from_iter(ids.iter().filter(is_possible).filter_map(|id| hex::decode(id).ok()));
+        Some(if ids.is_empty() { NONE.to_owned() } else { format!("{column} IN {}", self.parameters.ids(bytes, &ids)) })
+    }
+
+    /// The records that have the words of a condition anywhere.
+    fn has_words(&mut self, filter: &Filter) -> String {
+        let Needed { words, pieces } = needed_by(filter);
+        let whole = (!words.is_empty())
+            .then(|| format!("hasAllTokens({SEARCHED}, {})", self.parameters.texts(words.iter().map(String::as_str))));
+        let within = pieces.iter().map(|piece| format!("position({SEARCHED}, {}) > 0", self.parameters.text(piece)));
+        all_of(whole.into_iter().chain(within))
+    }
+
+    /// The records with an attribute of their own that may match: one with the key, or a map or list on the key's path.
+    fn may_have(&mut self, key: &str, filter: &Filter) -> String {
+        let value = match (filter, whole_values(filter)) {
+            (_, Some(values)) => {
+                let has_number = values.iter().any(|value| Literal::number(value).is_some());
+                let by_text = format!("value IN {}", self.parameters.texts(values.iter().map(|value| &**value)));
+                format!(
+                    "({by_text} OR value_kind {})",
+                    if has_number { format!("> {STR}") } else { format!(">= {NESTED}") }
+                )
+            }
+            (Filter::Compare { comparison, literal: Literal::Number(number), .. }, _) => {
+                self.number_compared(*comparison, *number)
+            }
+            (Filter::Compare { comparison, literal: Literal::Int(whole), .. }, _) => {
+                self.number_compared(*comparison, *whole as f64)
+            }
+            _ => ALL.to_owned(),
+        };
+        let own = all_of([format!("key = {}", self.parameters.text(key)), value]);
+        let outer = Vec::from_iter(path::halves(key).map(|(first, _)| first));
+        let nested =
+            (!outer.is_empty()).then(|| format!("(value_kind > {NESTED} AND key IN {})", self.parameters.texts(outer)));
+        let has_attribute = has_attribute(&any_of([own].into_iter().chain(nested)));
+        // A value within a map is printed with other escapes than the map.
+        let is_printed = matches!(filter, Filter::Text { target, .. } | Filter::Exact { target, .. } | Filter::Wildcard { target, .. }
+            if matches!(target, TextTarget::Printed(_)));
+        all_of([has_attribute, if is_printed { ALL.to_owned() } else { self.has_words(filter) }])
+    }
+
+    fn surely_has(&mut self, key: &str, filter: &Filter) -> Option<String> {
+        let value = match filter {
+            Filter::Exists(_) => "value_kind > 0".to_owned(),
+            _ => format!(
+                "value_kind = {STR} AND value IN {}",
+                self.parameters.texts(whole_values(filter)?.iter().map(|value| &**value))
+            ),
+        };
+        Some(has_attribute(&format!("key = {} AND {value}", self.parameters.text(key))))
+    }
+
+    /// A value that ClickHouse does not read as a number may be a list of them.
+    fn number_compared(&mut self, comparison: Comparison, number: f64) -> String {
+        format!("ifNull({}, 1)", self.compared("toFloat64OrNull(value)", comparison, number))
+    }
+
+    fn compared(&mut self, value: &str, comparison: Comparison, number: f64) -> String {
+        let margin = (number.abs() * TOLERANCE).max(TOLERANCE);
+        let (operator, limit) = match comparison {
+            Comparison::Less | Comparison::LessOrEqual => ("<=", number + margin),
+            Comparison::Greater | Comparison::GreaterOrEqual => (">=", number - margin),
+        };
+        format!("{value} {operator} {}", self.parameters.number("Float64", format_args!("{limit:e}")))
+    }
+}
+
+fn needed_by(filter: &Filter) -> Needed {
+    match filter {
+        Filter::Text { term, .. } => Needed::of_term(term),
+        Filter::Exact { term, .. } => Needed::of_exact(term),
+        Filter::Wildcard { wildcard, .. } => Needed::of_pieces(&wildcard.pieces),
+        Filter::Equals { value, .. } => Needed::of_value(value),
+        _ => Needed::default(),
+    }
+}
+
+/// The values of a condition on a field's whole value; `None` for other conditions, and without any value.
+fn whole_values(filter: &Filter) -> Option<&[Box<str>]> {
+    match filter {
+        Filter::Equals { value, .. } => Some(std::slice::from_ref(value)),
+        Filter::OneOf { values, .. } if !values.is_empty() => Some(values),
+        _ => None,
+    }
+}
+
+fn has_attribute(test: &str) -> String {
+    format!(
+        "arrayExists((key, value, value_kind) -> {test}, mapKeys(attributes), mapValues(attributes), attribute_kinds)"
+    )
+}
+
+pub(crate) fn all_of(conditions: impl IntoIterator<Item = String>) -> String {
+    joined(conditions, " AND ", [ALL, NONE])
+}
+
+pub(crate) fn any_of(conditions: impl IntoIterator<Item = String>) -> String {
+    joined(conditions, " OR ", [NONE, ALL])
+}
+
+fn joined(conditions: impl IntoIterator<Item = String>, operator: &str, [neutral, deciding]: [&str; 2]) -> String {
+    let conditions = Vec::from_iter(conditions.into_iter().filter(|one| one != neutral));
+    match &conditions[..] {
+        [] => neutral.to_owned(),
+        [only] => only.clone(),
+        all if all.iter().any(|one| one == deciding) => deciding.to_owned(),
+        all => format!("({})", all.join(operator)),
+    }
+}
+
+fn not(condition: &str) -> String {
+    match condition {
+        ALL => NONE.to_owned(),
+        NONE => ALL.to_owned(),
+        _ => format!("(NOT ({condition}))"),
+    }
+}

@@ -1,0 +1,73 @@
+//! Finds the streams that records name by their ids, and caches them.
+
+use super::Records;
+use crate::client::Shards;
+use crate::condition::Streams;
+use crate::insert::hour_of;
+use crate::limits::{CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
+use crate::row_binary::RowReader;
+use crate::statement::{Parameters, Statement};
+use engine::stream_text;
+use model::{Stream, TimeRange};
+use record_store::FetchWatch;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+/// Streams by tenant and id. An id is the hash of its stream, so an entry never goes stale.
+#[derive(Debug, Default)]
+pub(super) struct StreamCache {
+    tenants: HashMap<String, HashMap<u64, Arc<Stream>>>,
+    text_bytes: u64,
+}
+
+impl Records {
+    /// The streams with records in the hours of a range, and whether those are all.
+    pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Option<(Streams, bool)> {
+        let mut parameters = Parameters::default();
+        let sql = format!(
+            "SELECT DISTINCT stream {} LIMIT {LISTED_STREAMS_MAX}",
+            self.streams_within(range, &mut parameters)
+        );
+        let response = self.fetch(&Statement { sql, parameters }, Shards::Reachable, LOOKUP_BYTES_MAX, watch)?;
+        let ids =
+            RowReader(&response.bytes).all(RowReader::u64).or_else(|| self.malformed("the id of a stream is cut"))?;
+        let are_all = ids.len() < LISTED_STREAMS_MAX;
+        Some((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
+    }
+
+    /// The streams with these ids, which have records in a range.
+    pub(super) fn find_streams(&self, ids: BTreeSet<u64>, range: TimeRange, watch: &dyn FetchWatch) -> Option<Streams> {
+        let cache = self.shared.streams.lock();
+        let cached = cache.tenants.get(&self.tenant);
+        let mut found: Streams = ids.iter().filter_map(|id| Some((*id, cached?.get(id)?.clone()))).collect();
+        drop(cache);
+        let missing = Vec::from_iter(ids.into_iter().filter(|id| !found.contains_key(id)));
+        for ids in missing.chunks(STREAMS_PER_PARAMETER_MAX) {
+            let mut parameters = Parameters::default();
+            let (within, ids) = (self.streams_within(range, &mut parameters), parameters.list("UInt64", ids));
+            let sql = format!("SELECT stream, resource, scope {within} AND stream IN {ids} LIMIT 1 BY stream");
+            let response = self.fetch(&Statement { sql, parameters }, Shards::Reachable, LOOKUP_BYTES_MAX, watch)?;
+            let stream =
+                |row: &mut RowReader<'_>| Some((row.u64()?, Arc::new(stream_text::read(row.text()?, row.text()?)?)));
+            let streams = RowReader(&response.bytes).all(stream).filter(|_| response.is_whole);
+            let streams = streams.or_else(|| self.malformed("its streams are invalid or too long"))?;
+            let mut cache = self.shared.streams.lock();
+            if cache.text_bytes >= CACHED_STREAMS_BYTES_MAX {
+                *cache = StreamCache::default();
+            }
+            cache.text_bytes += response.bytes.len() as u64;
+            cache.tenants.entry(self.tenant.clone()).or_default().extend(streams.iter().cloned());
+            found.extend(streams);
+        }
+        Some(found)
+    }
+
+    fn streams_within(&self, range: TimeRange, parameters: &mut Parameters) -> String {
+        let (tenant, signal) = (parameters.text(&self.tenant), parameters.text(self.signal.name()));
+        let [first, last] = [range.start, range.end].map(|time| parameters.number("UInt32", hour_of(time)));
+        let table = self.shared.client.table("streams");
+        format!(
+            "FROM {table} WHERE tenant = {tenant} AND signal = {signal} AND hour BETWEEN toDateTime({first}) AND toDateTime({last})"
+        )
+    }
+}

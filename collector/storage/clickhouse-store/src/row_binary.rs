@@ -1,0 +1,79 @@
+//! ClickHouse's format RowBinary: numbers are little-endian, and a text or a list follows its length in LEB128.
+//!
+//! The makers' client would bring a second HTTP client, without our settings for TLS and proxies.
+
+/// Appends values to rows.
+pub(crate) trait RowWriter {
+    fn length(&mut self, length: usize);
+    fn text(&mut self, text: &str);
+}
+
+impl RowWriter for Vec<u8> {
+    fn length(&mut self, mut length: usize) {
+        while length >= 0x80 {
+            self.push(length.to_le_bytes()[0] | 0x80);
+            length >>= 7;
+        }
+        self.push(length.to_le_bytes()[0]);
+    }
+
+    fn text(&mut self, text: &str) {
+        self.length(text.len());
+        self.extend_from_slice(text.as_bytes());
+    }
+}
+
+/// Reads values from rows. Each method returns `None` at the end of the bytes, and for an invalid value.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RowReader<'a>(pub(crate) &'a [u8]);
+
+impl<'a> RowReader<'a> {
+    pub(crate) fn fixed<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (value, rest) = self.0.split_first_chunk()?;
+        self.0 = rest;
+        Some(*value)
+    }
+
+    pub(crate) fn u8(&mut self) -> Option<u8> {
+        self.fixed().map(u8::from_le_bytes)
+    }
+
+    pub(crate) fn u32(&mut self) -> Option<u32> {
+        self.fixed().map(u32::from_le_bytes)
+    }
+
+    pub(crate) fn u64(&mut self) -> Option<u64> {
+        self.fixed().map(u64::from_le_bytes)
+    }
+
+    pub(crate) fn i64(&mut self) -> Option<i64> {
+        self.fixed().map(i64::from_le_bytes)
+    }
+
+    pub(crate) fn length(&mut self) -> Option<usize> {
+        let mut length = 0;
+        for shift in (0..35).step_by(7) {
+            let byte = self.u8()?;
+            length |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return length.try_into().ok();
+            }
+        }
+        None
+    }
+
+    /// A text as bytes, or a list of bytes.
+    pub(crate) fn bytes(&mut self) -> Option<&'a [u8]> {
+        let length = self.length()?;
+        self.0.split_off(..length)
+    }
+
+    pub(crate) fn text(&mut self) -> Option<&'a str> {
+        str::from_utf8(self.bytes()?).ok()
+    }
+
+    /// Reads rows until the end.
+    pub(crate) fn all<T>(mut self, mut row: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Option<Vec<T>> {
+        std::iter::from_fn(|| (!self.0.is_empty()).then(|| row(&mut self))).collect()
+    }
+}

@@ -1,0 +1,243 @@
+//! Records as rows of `logs` and `spans`, with the columns in the order of `schema.rs`.
+//!
+//! Attributes keep their order and their repeated keys. Each value is stored as its text, beside its kind.
+
+use crate::row_binary::{RowReader, RowWriter};
+use crate::words::{is_plain, push_words};
+use basics::{TextHash, Timestamp};
+use model::{AttributeRows, CollectorId, RecordPosition, Signal, Stream, Value, ValueKind};
+use record_store::ResolvedRecords;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// What a row says about a record besides its own fields.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RowContext<'a> {
+    pub(crate) signal: Signal,
+    pub(crate) tenant: &'a str,
+    pub(crate) collector: CollectorId,
+    pub(crate) service: &'a str,
+    pub(crate) stream: u64,
+    /// Unix time in seconds.
+    pub(crate) expires: u32,
+}
+
+/// Appends the row of a record.
+pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedRecords, row: usize) {
+    let (records, attributes) = (&resolved.records, &resolved.records.attributes);
+    let body_kind = records.body_kind.get(row).copied().unwrap_or(ValueKind::Str);
+    let (body, entries, mut scalar) = (records.body.get(row), attributes.entries(row), String::new());
+    let mut words = String::new();
+    if !is_plain(body) || entries.clone().any(|entry| !is_plain(attributes.text.get(entry))) {
+        push_words(&mut words, body_kind, body);
+        for entry in entries.clone() {
+            push_words(&mut words, attributes.kind[entry], text_of(attributes, entry, &mut scalar));
+        }
+    }
+    out.text(ctx.tenant);
+    out.text(ctx.service);
+    out.extend(ctx.expires.to_le_bytes());
+    out.text(&words);
+    out.extend(resolved.time[row].to_le_bytes());
+    out.extend(resolved.sequence[row].to_le_bytes());
+    out.extend(ctx.collector.0.to_le_bytes());
+    out.extend(ctx.stream.to_le_bytes());
+    out.push(resolved.severity[row]);
+    out.text(body);
+    out.push(body_kind as u8);
+    out.extend(records.trace_id[row]);
+    out.extend(records.span_id[row]);
+    out.extend(records.flags[row].to_le_bytes());
+    out.extend(records.dropped_attributes[row].to_le_bytes());
+    out.length(entries.len());
+    for entry in entries.clone() {
+        out.text(&attributes.keys[attributes.key[entry] as usize]);
+        out.text(text_of(attributes, entry, &mut scalar));
+    }
+    out.length(entries.len());
+    out.extend(attributes.kind[entries].iter().map(|kind| *kind as u8));
+    match ctx.signal {
+        Signal::Logs => {
+            out.extend(resolved.observed[row].to_le_bytes());
+            out.text(records.severity_text.get(row));
+            out.text(records.event_name.get(row));
+        }
+        Signal::Spans => {
+            let spans = &records.spans;
+            out.extend(spans.duration[row].to_le_bytes());
+            out.extend(spans.parent_span_id[row]);
+            out.extend([spans.kind[row], spans.status[row], spans.added[row]]);
+        }
+    }
+}
+
+/// The text of an attribute's value. That of a number or a bool is written to `scalar`.
+fn text_of<'a>(attributes: &'a AttributeRows, entry: usize, scalar: &'a mut String) -> &'a str {
+    let bits = attributes.bits[entry];
+    let value = match attributes.kind[entry] {
+        ValueKind::Bool => Value::Bool(bits != 0),
+        ValueKind::Int => Value::Int(bits.cast_signed()),
+        ValueKind::Double => Value::Double(f64::from_bits(bits)),
+        ValueKind::Empty | ValueKind::Str | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => {
+            return attributes.text.get(entry);
+        }
+    };
+    scalar.clear();
+    value.write_text_form(scalar);
+    scalar
+}
+
+/// A row that was read. Its texts are borrowed from the response.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Row<'a> {
+    pub(crate) time: i64,
+    sequence: u64,
+    collector: CollectorId,
+    pub(crate) stream: u64,
+    pub(crate) severity: u8,
+    body: &'a str,
+    body_kind: u8,
+    trace_id: [u8; 16],
+    span_id: [u8; 8],
+    flags: u32,
+    dropped_attributes: u32,
+    /// Keys and values in turn, still encoded.
+    attributes: &'a [u8],
+    attribute_kinds: &'a [u8],
+    observed: i64,
+    severity_text: &'a str,
+    event_name: &'a str,
+    duration: i64,
+    parent_span_id: [u8; 8],
+    pub(crate) kind: u8,
+    pub(crate) status: u8,
+    added: u8,
+}
+
+impl<'a> Row<'a> {
+    /// Reads the next row; `None` if it is cut.
+    pub(crate) fn read(input: &mut RowReader<'a>, signal: Signal) -> Option<Row<'a>> {
+        let mut row = Row {
+            time: input.i64()?,
+            sequence: input.u64()?,
+            collector: CollectorId(input.u32()?),
+            stream: input.u64()?,
+            severity: input.u8()?,
+            body: input.text()?,
+            body_kind: input.u8()?,
+            trace_id: input.fixed()?,
+            span_id: input.fixed()?,
+            flags: input.u32()?,
+            dropped_attributes: input.u32()?,
+            ..Row::default()
+        };
+        let (count, start) = (input.length()?, input.0);
+        (0..2 * count).try_for_each(|_| input.bytes().map(drop))?;
+        row.attributes = &start[..start.len() - input.0.len()];
+        row.attribute_kinds = input.bytes().filter(|kinds| kinds.len() == count)?;
+        match signal {
+            Signal::Logs => {
+                (row.observed, row.severity_text, row.event_name) = (input.i64()?, input.text()?, input.text()?)
+            }
+            Signal::Spans => {
+                (row.duration, row.parent_span_id) = (input.i64()?, input.fixed()?);
+                [row.kind, row.status, row.added] = input.fixed()?;
+            }
+        }
+        Some(row)
+    }
+
+    /// An empty record of a stream, for a filter to judge. Probes must be numbered from 0.
+    pub(crate) fn probe(number: u64, stream: u64) -> Row<'a> {
+        Row { time: 1, sequence: number, stream, ..Row::default() }
+    }
+
+    pub(crate) fn position(&self) -> RecordPosition {
+        RecordPosition { time: Timestamp(self.time), sequence: self.sequence, collector: self.collector }
+    }
+}
+
+/// Builds batches of the head's kind, each of one collector. `None` if a value is invalid, or `stream_of` lacks a stream.
+pub(crate) fn batches_of<'a>(
+    signal: Signal,
+    rows: impl Iterator<Item = &'a Row<'a>>,
+    stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>,
+) -> Option<Vec<engine::Batch>> {
+    let mut by_collector: BTreeMap<CollectorId, Gathered<'_>> = BTreeMap::new();
+    for row in rows {
+        by_collector.entry(row.collector).or_default().push(signal, row, stream_of)?;
+    }
+    let batches = by_collector.into_iter().flat_map(|(id, all)| all.resolved.into_batches(signal, id, all.streams));
+    Some(batches.collect())
+}
+
+/// The rows of one collector, in columns.
+#[derive(Default)]
+struct Gathered<'a> {
+    resolved: ResolvedRecords,
+    streams: Vec<Arc<Stream>>,
+    stream_numbers: HashMap<u64, u32, TextHash>,
+    key_numbers: HashMap<&'a str, u32, TextHash>,
+}
+
+impl<'a> Gathered<'a> {
+    fn push(&mut self, signal: Signal, row: &Row<'a>, stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>) -> Option<()> {
+        self.push_attributes(row)?;
+        let ResolvedRecords { time, sequence, observed, severity, records } = &mut self.resolved;
+        let next = u32::try_from(self.streams.len()).ok()?;
+        let stream = *self.stream_numbers.entry(row.stream).or_insert(next);
+        if stream == next {
+            self.streams.push(stream_of(row.stream)?);
+        }
+        time.push(row.time);
+        sequence.push(row.sequence);
+        severity.push(row.severity);
+        records.stream.push(stream);
+        records.body.push(row.body);
+        records.trace_id.push(row.trace_id);
+        records.span_id.push(row.span_id);
+        records.flags.push(row.flags);
+        records.dropped_attributes.push(row.dropped_attributes);
+        match signal {
+            Signal::Logs => {
+                observed.push(row.observed);
+                records.body_kind.push(ValueKind::from_byte(row.body_kind)?);
+                records.severity_text.push(row.severity_text);
+                records.event_name.push(row.event_name);
+            }
+            Signal::Spans => {
+                records.spans.duration.push(row.duration);
+                records.spans.parent_span_id.push(row.parent_span_id);
+                records.spans.kind.push(row.kind);
+                records.spans.status.push(row.status);
+                records.spans.added.push(row.added);
+            }
+        }
+        Some(())
+    }
+
+    fn push_attributes(&mut self, row: &Row<'a>) -> Option<()> {
+        let (attributes, mut input) = (&mut self.resolved.records.attributes, RowReader(row.attributes));
+        for kind in row.attribute_kinds {
+            let (key, text, kind) = (input.text()?, input.text()?, ValueKind::from_byte(*kind)?);
+            let next = u32::try_from(attributes.keys.len()).ok()?;
+            let number = *self.key_numbers.entry(key).or_insert(next);
+            attributes.keys.extend((number == next).then(|| key.into()));
+            let (bits, text) = match kind {
+                ValueKind::Bool => (u64::from(text == "true"), ""),
+                ValueKind::Int => (text.parse::<i64>().ok()?.cast_unsigned(), ""),
+                ValueKind::Double => match Value::parse_text_form(text)? {
+                    Value::Double(number) => (number.to_bits(), ""),
+                    _ => return None,
+                },
+                ValueKind::Empty | ValueKind::Str | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => (0, text),
+            };
+            attributes.key.push(number);
+            attributes.kind.push(kind);
+            attributes.bits.push(bits);
+            attributes.text.push(text);
+        }
+        attributes.ends.push(u32::try_from(attributes.key.len()).ok()?);
+        Some(())
+    }
+}

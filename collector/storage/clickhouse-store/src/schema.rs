@@ -1,0 +1,259 @@
+//! The tables and views in ClickHouse, and the checks of a server before it is used.
+//!
+//! In a cluster, each table has its rows in `NAME_local` on the shards, and `NAME` is a distributed table over those. The small tables
+//! have a copy of each row on every shard, so they can be read while a shard is down.
+//!
+//! Start at [`schema`].
+
+use crate::client::{Client, Shards};
+use crate::error::ClickHouseError;
+use crate::statement::Statement;
+use model::Signal;
+
+/// The version of the tables.
+pub(crate) const VERSION: u32 = 1;
+/// The first version of ClickHouse whose text index is not experimental.
+pub(crate) const SERVER_VERSION_MIN: (u32, u32) = (26, 2);
+
+/// The text in which words are looked for. ClickHouse uses the index only if a query repeats it exactly.
+pub(crate) const SEARCHED: &str =
+    "if(empty(words), lower(concat(body, ' ', arrayStringConcat(mapValues(attributes), ' '))), words)";
+
+/// A column: its name, its type, and how it is compressed.
+pub(crate) type Column = (&'static str, &'static str, &'static str);
+
+const TIME: &str = "DateTime64(9, 'UTC')";
+const NAME: &str = "LowCardinality(String)";
+const PLAIN: &str = "ZSTD(1)";
+const RISING: &str = "Delta, ZSTD(1)";
+
+/// The columns of records that are only written.
+pub(crate) const WRITTEN: [Column; 4] = [
+    ("tenant", NAME, PLAIN),
+    ("service", NAME, PLAIN),
+    ("expires", "DateTime('UTC')", RISING),
+    ("words", "String", PLAIN),
+];
+const COMMON: [Column; 13] = [
+    ("time", TIME, RISING),
+    ("sequence", "UInt64", RISING),
+    ("collector", "UInt32", PLAIN),
+    ("stream", "UInt64", PLAIN),
+    ("severity", "UInt8", PLAIN),
+    ("body", "String", PLAIN),
+    ("body_kind", "UInt8", PLAIN),
+    ("trace_id", "FixedString(16)", PLAIN),
+    ("span_id", "FixedString(8)", PLAIN),
+    ("flags", "UInt32", PLAIN),
+    ("dropped_attributes", "UInt32", PLAIN),
+    ("attributes", "Map(LowCardinality(String), String)", PLAIN),
+    ("attribute_kinds", "Array(UInt8)", PLAIN),
+];
+const OF_LOGS: [Column; 3] = [("observed", TIME, RISING), ("severity_text", NAME, PLAIN), ("event_name", NAME, PLAIN)];
+const OF_SPANS: [Column; 5] = [
+    ("duration", "Int64", PLAIN),
+    ("parent_span_id", "FixedString(8)", PLAIN),
+    ("kind", "UInt8", PLAIN),
+    ("status", "UInt8", PLAIN),
+    ("added_attributes", "UInt8", PLAIN),
+];
+
+/// A server that loses power keeps what it has acknowledged.
+const DURABLE: &str = "fsync_after_insert = 1, fsync_part_directory = 1, min_rows_to_fsync_after_merge = 1";
+
+/// The servers that the tables are for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Deployment<'a> {
+    /// One server.
+    Server,
+    /// The shards of the cluster with this name, without replicas. The statements must be run on each server.
+    Shards(&'a str),
+    /// The shards and replicas of the cluster with this name, which needs ClickHouse Keeper. The statements are run on one server.
+    Replicas(&'a str),
+}
+
+struct Table {
+    name: &'static str,
+    columns: Vec<String>,
+    /// Its engine without replication, and the argument of that.
+    engine: (&'static str, &'static str),
+    layout: &'static str,
+    sharded_by: &'static str,
+}
+
+/// The columns of records that are written and read, in the order of `rows.rs`.
+pub(crate) fn read_columns(signal: Signal) -> impl Iterator<Item = Column> {
+    let own: &[Column] = match signal {
+        Signal::Logs => &OF_LOGS,
+        Signal::Spans => &OF_SPANS,
+    };
+    COMMON.into_iter().chain(own.iter().copied())
+}
+
+/// Whether a text may be the name of a database or a cluster: letters, digits, `_` and `-`.
+pub fn is_identifier(name: &str) -> bool {
+    (1..=100).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'))
+}
+
+/// The statements that create the database with its tables and views. They can be repeated. Names must pass [`is_identifier`].
+pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
+    let (cluster, on_cluster) = match deployment {
+        Deployment::Server => (None, String::new()),
+        Deployment::Shards(cluster) => (Some(cluster), String::new()),
+        Deployment::Replicas(cluster) => (Some(cluster), format!(" ON CLUSTER `{cluster}`")),
+    };
+    let create = |kind: &str, name: &str| format!("CREATE {kind} IF NOT EXISTS `{database}`.{name}{on_cluster}");
+    let mut all = vec![format!("CREATE DATABASE IF NOT EXISTS `{database}`{on_cluster}")];
+    for Table { name, columns, engine: (engine, argument), layout, sharded_by } in tables() {
+        let local = format!("{name}{}", if cluster.is_some() { "_local" } else { "" });
+        let engine = format!("{}{engine}({argument})", if on_cluster.is_empty() { "" } else { "Replicated" });
+        let (table, columns) = (create("TABLE", &local), columns.join(",\n    "));
+        all.push(format!("{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}"));
+        all.extend(cluster.map(|cluster| {
+            let engine = format!("Distributed('{cluster}', '{database}', '{local}', {sharded_by})");
+            format!("{} AS `{database}`.{local}\nENGINE = {engine}", create("TABLE", name))
+        }));
+    }
+    let copies = cluster.map_or_else(
+        || "1".to_owned(),
+        |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
+    );
+    all.push(format!("{} AS\nSELECT toUInt32(arrayJoin(range({copies}))) AS copy", create("VIEW", "copies")));
+    for (name, signal) in [("otel_logs", Signal::Logs), ("otel_traces", Signal::Spans)] {
+        all.push(format!("{} AS\n{}", create("VIEW", name), view(database, signal)));
+    }
+    // The last one, so that it shows that all others exist.
+    all.push(format!("{} AS\nSELECT toUInt32({VERSION}) AS version", create("VIEW", "schema_version")));
+    all
+}
+
+fn tables() -> [Table; 5] {
+    let small = |columns: &[&str]| columns.iter().chain(&["copy UInt32"]).map(|column| (*column).to_owned()).collect();
+    let records = |signal: Signal| {
+        let columns = WRITTEN.into_iter().chain(read_columns(signal)).chain([("run", "UInt64", PLAIN)]);
+        let indexes = [
+            format!("INDEX by_word {SEARCHED} TYPE text(tokenizer = splitByNonAlpha)"),
+            "INDEX by_trace trace_id TYPE bloom_filter(0.001) GRANULARITY 1".to_owned(),
+            "INDEX by_arrival sequence TYPE minmax GRANULARITY 1".to_owned(),
+        ];
+        Table {
+            name: signal.name(),
+            columns: columns
+                .map(|(name, kind, codec)| format!("{name} {kind} CODEC({codec})"))
+                .chain(indexes)
+                .collect(),
+            engine: ("MergeTree", ""),
+            layout: "PARTITION BY toDate(time)\nORDER BY (tenant, time)\nTTL expires",
+            sharded_by: match signal {
+                Signal::Logs => "cityHash64(collector, sequence)",
+                Signal::Spans => "cityHash64(trace_id)",
+            },
+        }
+    };
+    [
+        records(Signal::Logs),
+        records(Signal::Spans),
+        Table {
+            name: "streams",
+            columns: small(&[
+                "tenant LowCardinality(String)",
+                "signal LowCardinality(String)",
+                "hour DateTime('UTC')",
+                "stream UInt64",
+                "resource String CODEC(ZSTD(1))",
+                "scope String CODEC(ZSTD(1))",
+                "expires DateTime('UTC')",
+            ]),
+            engine: ("ReplacingMergeTree", "expires"),
+            layout: "PARTITION BY toMonday(hour)\nORDER BY (tenant, signal, hour, stream)\nTTL expires",
+            sharded_by: "copy",
+        },
+        Table {
+            name: "commits",
+            columns: small(&[
+                "tenant String",
+                "signal String",
+                "collector UInt32",
+                "run UInt64",
+                "next_sequence SimpleAggregateFunction(max, UInt64)",
+                "first_time SimpleAggregateFunction(min, Int64)",
+                "last_time SimpleAggregateFunction(max, Int64)",
+                "longest SimpleAggregateFunction(max, Int64)",
+                "expires SimpleAggregateFunction(max, DateTime('UTC'))",
+            ]),
+            engine: ("AggregatingMergeTree", ""),
+            layout: "ORDER BY (tenant, signal, collector, run, copy)\nTTL toDateTime(expires)",
+            sharded_by: "copy",
+        },
+        Table {
+            name: "collectors",
+            columns: small(&["collector UInt32", "name String", "complete_until Int64", "seen DateTime64(3, 'UTC')"]),
+            engine: ("ReplacingMergeTree", "seen"),
+            layout: "ORDER BY collector\nTTL toDateTime(seen) + INTERVAL 30 DAY",
+            sharded_by: "copy",
+        },
+    ]
+}
+
+/// The committed records, with the column names of the OpenTelemetry Collector's exporter for ClickHouse.
+fn view(database: &str, signal: Signal) -> String {
+    let id = |column: &str, name: &str| format!("if(empty({column}), '', lower(hex({column}))) AS {name}");
+    let own = match signal {
+        Signal::Logs => {
+            "severity_text AS SeverityText, severity AS SeverityNumber, body AS Body, event_name AS EventName,\n    \
+             attributes AS LogAttributes"
+                .to_owned()
+        }
+        Signal::Spans => format!(
+            "{},\n    body AS SpanName, duration AS Duration, attributes AS SpanAttributes,\n    \
+             ['Unspecified', 'Internal', 'Server', 'Client', 'Producer', 'Consumer'][kind + 1] AS SpanKind,\n    \
+             ['Unset', 'Ok', 'Error'][status + 1] AS StatusCode",
+            id("parent_span_id", "ParentSpanId")
+        ),
+    };
+    let (name, trace, span) = (signal.name(), id("trace_id", "TraceId"), id("span_id", "SpanId"));
+    format!(
+        "WITH (\n    SELECT maxMap([run], [toUInt64(next_sequence)]) FROM `{database}`.commits WHERE signal = '{name}'\n) AS committed\n\
+         SELECT tenant AS Tenant, time AS Timestamp, service AS ServiceName, stream AS StreamId,\n    {trace},\n    {span},\n    {own}\n\
+         FROM `{database}`.{name}\n\
+         WHERE sequence < committed.2[indexOf(committed.1, run)] AND expires > now()"
+    )
+}
+
+/// Checks the versions of the server and of its tables. Creates the tables on a server that is in no cluster.
+pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
+    let text = async |sql: &str| {
+        let rows = client.look_up(&Statement::plain(sql), Shards::All, |row| row.text().map(str::to_owned)).await;
+        rows.map(|rows| rows.into_iter().next())
+    };
+    let server = text("SELECT version()").await?.unwrap_or_default();
+    let mut numbers = server.split('.').map(|number| number.parse().unwrap_or(0));
+    if (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) < SERVER_VERSION_MIN {
+        return Err(ClickHouseError::OldServer(server));
+    }
+    let statement = Statement::plain(format!("SELECT version FROM {}", client.table("schema_version")));
+    match client.look_up(&statement, Shards::All, |row| row.u32()).await.map(|rows| rows.first().copied()) {
+        Ok(Some(VERSION)) => return Ok(()),
+        Ok(other) => return Err(ClickHouseError::SchemaVersion(other.unwrap_or(0))),
+        Err(ClickHouseError::NoTable(_)) => {}
+        Err(error) => return Err(error),
+    }
+    // Behind a load balancer, tables on one server would hold a random share of the records.
+    if let Some(cluster) =
+        text("SELECT cluster FROM system.clusters GROUP BY cluster HAVING count() > 1 ORDER BY cluster").await?
+    {
+        return Err(ClickHouseError::NoClusterTables(cluster));
+    }
+    for sql in schema(client.database(), Deployment::Server) {
+        client.execute(&sql, None).await?;
+    }
+    tracing::info!(database = client.database(), "tables created in ClickHouse");
+    Ok(())
+}
+
+/// Fails unless every shard answers.
+pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
+    let statement = Statement::plain(format!("SELECT count() FROM {}", client.table("collectors")));
+    client.look_up(&statement, Shards::All, |row| row.u64()).await.map(drop)
+}

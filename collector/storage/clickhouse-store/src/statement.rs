@@ -1,0 +1,80 @@
+//! SQL with bound parameters.
+
+use crate::limits::{PARAMETER_BYTES_MAX, PARAMETERS_MAX};
+use std::fmt::Display;
+
+/// The last time that is sent as a bound, in 2096. Later ones overflow ClickHouse's dates, and no record has one.
+const NANOS_MAX: i64 = 4_000_000_000_000_000_000;
+
+/// The values of a statement, escaped. Each method adds one, and returns its placeholder.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Parameters(Vec<String>);
+
+/// A statement that only reads.
+#[derive(Debug, Clone)]
+pub(crate) struct Statement {
+    pub(crate) sql: String,
+    pub(crate) parameters: Parameters,
+}
+
+impl Statement {
+    /// A statement without parameters.
+    pub(crate) fn plain(sql: impl Into<String>) -> Statement {
+        Statement { sql: sql.into(), parameters: Parameters::default() }
+    }
+}
+
+impl Parameters {
+    pub(crate) fn text(&mut self, text: &str) -> String {
+        self.add("String", escaped(text.as_bytes()))
+    }
+
+    pub(crate) fn texts<'a>(&mut self, texts: impl IntoIterator<Item = &'a str>) -> String {
+        self.list("String", texts.into_iter().map(|text| format!("'{}'", escaped(text.as_bytes()))))
+    }
+
+    /// Ids of this many bytes.
+    pub(crate) fn ids(&mut self, bytes: usize, ids: &[Vec<u8>]) -> String {
+        self.list(&format!("FixedString({bytes})"), ids.iter().map(|id| format!("'{}'", escaped(id))))
+    }
+
+    /// `kind` is the number's type in ClickHouse.
+    pub(crate) fn number(&mut self, kind: &str, number: impl Display) -> String {
+        self.add(kind, number.to_string())
+    }
+
+    /// `kind` is the type of the numbers in ClickHouse.
+    pub(crate) fn list(&mut self, kind: &str, numbers: impl IntoIterator<Item = impl Display>) -> String {
+        let numbers: Vec<String> = numbers.into_iter().map(|number| number.to_string()).collect();
+        self.add(&format!("Array({kind})"), format!("[{}]", numbers.join(",")))
+    }
+
+    /// ClickHouse compares a time with a bare integer as seconds.
+    pub(crate) fn time(&mut self, nanos: i64) -> String {
+        format!("fromUnixTimestamp64Nano({}, 'UTC')", self.number("Int64", nanos.clamp(0, NANOS_MAX)))
+    }
+
+    /// Whether ClickHouse accepts this many values of this size.
+    pub(crate) fn fit(&self) -> bool {
+        self.0.len() <= PARAMETERS_MAX && self.0.iter().all(|value| value.len() as u64 <= PARAMETER_BYTES_MAX)
+    }
+
+    /// Each with its name.
+    pub(crate) fn named(&self) -> impl Iterator<Item = (String, &str)> {
+        self.0.iter().enumerate().map(|(number, value)| (format!("param_p{number}"), value.as_str()))
+    }
+
+    fn add(&mut self, kind: &str, value: String) -> String {
+        self.0.push(value);
+        format!("{{p{}:{kind}}}", self.0.len() - 1)
+    }
+}
+
+/// Escapes all but letters and digits, which suits a text alone and within a list, and leaves no line break.
+fn escaped(text: &[u8]) -> String {
+    let of_byte = |byte: u8| match byte.is_ascii_alphanumeric() {
+        true => char::from(byte).to_string(),
+        false => format!("\\x{byte:02x}"),
+    };
+    text.iter().copied().map(of_byte).collect()
+}

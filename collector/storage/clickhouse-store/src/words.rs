@@ -1,0 +1,105 @@
+//! The words of records and of terms, in the form that ClickHouse's text index has.
+//!
+//! ClickHouse splits at every ASCII character that is no letter or digit, and knows neither Unicode nor escapes. For plain texts its
+//! words are ours. A record with any other text brings its words along, with spaces between them.
+
+use crate::limits::TERM_WORDS_MAX;
+use model::{Literal, Term, Value, ValueKind};
+use std::cmp::Reverse;
+use text_index::{any_reading, compose, fold, has_escapes, part_kept_by_folding, words};
+
+/// What every record that matches a condition has among its words.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Needed {
+    /// Whole words.
+    pub(crate) words: Vec<String>,
+    /// Texts within words.
+    pub(crate) pieces: Vec<String>,
+}
+
+/// Whether ClickHouse finds the words of a text by itself.
+pub(crate) fn is_plain(text: &str) -> bool {
+    text.is_ascii() && !has_escapes(text.as_bytes())
+}
+
+/// Appends the words of all readings of a value's text, and of the strings within it.
+pub(crate) fn push_words(out: &mut String, kind: ValueKind, text: &str) {
+    any_reading(text, |reading| {
+        words(&fold(reading)).for_each(|word| out.extend([word, " "]));
+        false
+    });
+    if matches!(kind, ValueKind::Array | ValueKind::Map) && !is_plain(text) {
+        Value::parse_text_form(text).iter().for_each(|value| push_inner_words(out, value));
+    }
+}
+
+fn push_inner_words(out: &mut String, value: &Value) {
+    match value {
+        Value::Str(text) if !is_plain(text) => push_words(out, ValueKind::Str, text),
+        Value::Array(values) => values.iter().for_each(|value| push_inner_words(out, value)),
+        Value::Map(entries) => entries.iter().for_each(|(_, value)| push_inner_words(out, value)),
+        // The text form has a plain string as it is, unless it escapes a line break or the like.
+        Value::Str(text) if text.contains(char::is_control) => push_words(out, ValueKind::Str, text),
+        Value::Str(_) | Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
+    }
+}
+
+impl Needed {
+    /// For a term whose case is ignored.
+    pub(crate) fn of_term(term: &Term) -> Needed {
+        if !term.is_open_start && !term.is_open_end && is_respelled_number(&term.text) {
+            return Needed::default();
+        }
+        let folded = fold(&term.text);
+        let mut needed = Needed::default();
+        for word in words(&folded) {
+            let (own, all) = (word.as_bytes().as_ptr_range(), folded.as_bytes().as_ptr_range());
+            let is_open = (term.is_open_start && own.start == all.start) || (term.is_open_end && own.end == all.end);
+            if is_open { &mut needed.pieces } else { &mut needed.words }.push(word.to_owned());
+        }
+        needed.words.sort_by_key(|word| Reverse(word.len()));
+        needed.words.truncate(TERM_WORDS_MAX);
+        needed
+    }
+
+    /// For a term whose case counts.
+    pub(crate) fn of_exact(term: &Term) -> Needed {
+        if is_respelled_number(&term.text) {
+            return Needed::default();
+        }
+        let composed = compose(&term.text);
+        // No mark can join a letter at a closed end, because a mark continues the word.
+        let kept = if composed.is_ascii() && !term.is_open_end { &composed } else { part_kept_by_folding(&composed) };
+        let is_cut = kept.len() < composed.len();
+        Needed::of_term(&Term {
+            text: kept.into(),
+            is_open_start: term.is_open_start || is_cut,
+            is_open_end: term.is_open_end || is_cut,
+        })
+    }
+
+    /// For a whole value.
+    pub(crate) fn of_value(value: &str) -> Needed {
+        Needed::of_term(&Term { text: value.into(), is_open_start: false, is_open_end: false })
+    }
+
+    /// For the pieces of a wildcard.
+    pub(crate) fn of_pieces(pieces: &[Box<str>]) -> Needed {
+        let of_piece =
+            |text: &str| Needed::of_term(&Term { text: text.into(), is_open_start: true, is_open_end: true });
+        pieces.iter().take(TERM_WORDS_MAX / 2).map(|piece| of_piece(piece)).fold(Needed::default(), |mut all, one| {
+            all.words.extend(one.words);
+            all.pieces.extend(one.pieces);
+            all
+        })
+    }
+}
+
+/// Whether a text equals a number that may be stored with other words, as `1e3` equals 1000.
+fn is_respelled_number(text: &str) -> bool {
+    match Literal::number(text) {
+        Some(Literal::Int(whole)) => whole.unsigned_abs() >= 1 << 53 || whole.to_string() != text,
+        Some(Literal::Number(number)) => number.fract() == 0.0 || Value::Double(number).to_string() != text,
+        _ => false,
+    }
+}

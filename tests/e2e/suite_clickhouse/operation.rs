@@ -1,0 +1,104 @@
+//! What an operator meets: errors at the start, a change of store, the live tail, and queries that are given up.
+
+use super::{json, plan_of};
+use crate::dashboards::{CLICKHOUSE_ROW, evaluate, panel_queries};
+use crate::demo::run;
+use crate::endings::{start_ready, stopped_cleanly};
+use crate::ways_in::found;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use testkit::clickhouse::ClickHouse;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually, reserve_address};
+use tests::environment::repository;
+use tests::prometheus::Prometheus;
+
+#[track_caller]
+fn check_refused(plan: &ProcessPlan, want: &str) {
+    let error = OutriggerProcess::start_accepting(plan, DEADLINE).unwrap_err().to_string();
+    assert!(error.contains(want), "{error}");
+}
+
+fn send(process: &OutriggerProcess, line: &str) {
+    run(&format!("echo '{line}' | outrigger send --service shop --url http://{} -", process.web));
+}
+
+#[test]
+fn a_wrong_setting_is_explained_at_the_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let cluster = ClickHouse::start(dir.path(), 2).unwrap();
+    let node = &cluster.nodes[0];
+    check_refused(&plan_of(dir.path(), "a", reserve_address().unwrap()), "check collector.clickhouse.url");
+    check_refused(&plan_of(dir.path(), "a", node.native), "is not the HTTP interface of ClickHouse");
+    check_refused(&plan_of(dir.path(), "a", node.http), "clickhouse-schema --cluster shards");
+    let with = |more: &str| {
+        let plan = plan_of(dir.path(), "a", node.http);
+        ProcessPlan { collector_yaml: plan.collector_yaml.replace(" }", &format!(", {more} }}")), ..plan }
+    };
+    check_refused(&with("user: nobody"), "has refused the user \"nobody\"");
+    check_refused(&with("password_file: /no/such/file"), "cannot read collector.clickhouse.password_file");
+    node.sql("CREATE DATABASE later")
+        .and_then(|_| node.sql("CREATE VIEW later.schema_version AS SELECT toUInt32(9) AS version"))
+        .unwrap();
+    check_refused(&with("database: later"), "have version 9");
+}
+
+#[test]
+fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
+    let dir = tempfile::tempdir().unwrap();
+    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let [plan, other] = ["first", "other"].map(|name| plan_of(dir.path(), name, clickhouse.nodes[0].http));
+    let embedded = ProcessPlan { collector_yaml: String::new(), ..plan.clone() };
+    let process = start_ready(&embedded.clone().with_small_heads());
+    send(&process, "order sealed");
+    eventually("all records are in parts", || {
+        let ingest = json(process.web, "/api/v1/ingest");
+        let of_logs = ingest["accounts"].as_array().unwrap().iter().filter(|account| account["signal"] == "logs");
+        ingest["parts"]["records"] == of_logs.map(|account| account["received"].as_u64().unwrap()).sum::<u64>()
+    });
+    process.kill().unwrap();
+    let process = start_ready(&embedded);
+    send(&process, "order unsealed");
+    process.kill().unwrap();
+
+    let first = start_ready(&plan);
+    found(&first, "order", 2);
+    let mut tail = TcpStream::connect(first.web).unwrap();
+    tail.set_read_timeout(Some(DEADLINE)).unwrap();
+    write!(tail, "GET /api/v1/logs/tail?q=order HTTP/1.1\r\nhost: {}\r\n\r\n", first.web).unwrap();
+    let mut lines = BufReader::new(tail).lines().map(Result::unwrap);
+    lines.find(|line| line.starts_with("event:") || line.starts_with("id:")).unwrap();
+    let other = start_ready(&other);
+    for line in ["order one", "order two"] {
+        send(&other, line);
+        assert!(lines.find(|line| line.contains("order ")).unwrap().contains(line));
+    }
+    found(&other, "order", 3);
+    let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
+    panels.retain(|query| query.row == CLICKHOUSE_ROW);
+    assert_eq!(panels.len(), 3);
+    panels.iter().for_each(|query| drop(evaluate(&Prometheus::at(first.web, Some("_self")), query)));
+    [first, other].into_iter().for_each(stopped_cleanly);
+    check_refused(&embedded, "set collector.clickhouse.url");
+}
+
+#[test]
+fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
+    let dir = tempfile::tempdir().unwrap();
+    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let (node, mut plan) = (&clickhouse.nodes[0], plan_of(dir.path(), "collector", clickhouse.nodes[0].http));
+    plan.collector_yaml += "  query: { timeout: 5m }\n";
+    let process = start_ready(&plan);
+    send(&process, "order placed");
+    found(&process, "order", 1);
+    node.sql("RENAME TABLE outrigger.logs TO outrigger.stored").unwrap();
+    node.sql("CREATE VIEW outrigger.logs AS SELECT stored.* FROM system.numbers, outrigger.stored").unwrap();
+    let running =
+        || node.sql("SELECT count() FROM system.processes WHERE query LIKE 'SELECT time, sequence%'").unwrap();
+
+    let mut caller = TcpStream::connect(process.web).unwrap();
+    write!(caller, "GET /api/v1/logs/search?since=1h HTTP/1.1\r\nhost: {}\r\n\r\n", process.web).unwrap();
+    eventually("the query runs in ClickHouse", || running() == "1");
+    drop(caller);
+    eventually("the query has ended in ClickHouse", || running() == "0");
+}

@@ -1,0 +1,117 @@
+//! The demo's telemetry gives the same responses from three shards as from the embedded store.
+
+use super::{json, plan_of, three_shards};
+use crate::demo::run;
+use crate::endings::{start_ready, stopped_cleanly};
+use crate::ways_in::{now, start};
+use serde_json::Value;
+use std::time::Duration;
+use testkit::eventually;
+use testkit::http_client::percent_encoded;
+
+/// Each with its query, if it takes one.
+const REQUESTS: [(&str, &str); 19] = [
+    ("/api/v1/logs/search?limit=300&q=", "level:error"),
+    ("/api/v1/logs/search?limit=300&q=", "card NOT service=gateway"),
+    ("/api/v1/logs/histogram?interval=1m&q=", "*"),
+    ("/api/v1/logs/query?q=", "* | stats count() by service, level | sort service, level"),
+    ("/api/v1/logs/patterns?limit=20&q=", "level>=warn"),
+    ("/api/v1/logs/fields?q=", "level:error"),
+    ("/api/v1/spans/search?limit=300&q=", "duration>500ms kind=client"),
+    ("/api/v1/spans/query?q=", "status:error | stats count(), p95(duration) by service | sort service"),
+    ("/api/v1/traces/search?q=", "status:error"),
+    ("/api/v1/services?", ""),
+    ("/api/v1/services/graph?", ""),
+    ("/api/v1/exceptions?", ""),
+    ("/api/v1/statements?", ""),
+    ("/api/v1/environments?", ""),
+    ("/api/v1/findings?", ""),
+    ("/loki/api/v1/labels?", ""),
+    ("/loki/api/v1/query_range?limit=200&query=", r#"{service_name="payment"} |= "card""#),
+    ("/loki/api/v1/query_range?step=5m&query=", r#"sum by (service_name) (count_over_time({service_name=~".+"}[5m]))"#),
+    ("/tempo/api/search?q=", "{ status = error } >> { kind = client }"),
+];
+/// These describe the work of a query, or how a record arrived at the collector that took it in.
+const OF_THE_STORE: [&str; 10] =
+    ["stats", "metrics", "took_ms", "scanned", "matched", "id", "next", "position", "newest_sequence", "observed_time"];
+
+fn comparable(mut value: Value) -> Value {
+    match &mut value {
+        Value::Object(fields) => {
+            fields.retain(|key, _| !OF_THE_STORE.contains(&key.as_str()));
+            // The example of a statement is one of its slowest calls, and which one depends on the order of reading.
+            if fields.contains_key("is_n_plus_one") {
+                assert!(fields.remove("trace_id").is_some_and(|id| id.is_string()), "{fields:?}");
+            }
+            fields.values_mut().for_each(|field| *field = comparable(field.take()));
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| *item = comparable(item.take())),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+    value
+}
+
+/// The first place where two responses differ.
+fn difference(one: &Value, other: &Value, path: &str) -> Option<String> {
+    let within = match (one, other) {
+        (Value::Object(one), Value::Object(_)) => {
+            one.iter().find_map(|(key, own)| difference(own, &other[key], &format!("{path}.{key}")))
+        }
+        (Value::Array(one), Value::Array(_)) => {
+            (0..).zip(one).find_map(|(at, own)| difference(own, &other[at], &format!("{path}[{at}]")))
+        }
+        _ => None,
+    };
+    within.or_else(|| {
+        (one != other).then(|| format!("{path}: {:.300} against {:.300}", one.to_string(), other.to_string()))
+    })
+}
+
+#[test]
+fn the_demo_gives_the_responses_of_the_embedded_store() {
+    let dir = tempfile::tempdir().unwrap();
+    let cluster = three_shards(dir.path());
+    let slow = "  query: { timeout: 5m }\n";
+    let [writer, reader] = [("writer", 0), ("reader", 1)].map(|(name, node)| {
+        let mut plan = plan_of(dir.path(), name, cluster.nodes[node].http);
+        plan.collector_yaml += slow;
+        start_ready(&plan)
+    });
+    let embedded = start(
+        dir.path(),
+        &format!("forward: [{{ name: copy, tenants: [default], endpoint: \"http://{}\" }}]\n{slow}", writer.otlp_http),
+    );
+    run(&format!("outrigger demo --once --seed 1 --rate 1 --url http://{}", embedded.web));
+    let end = now();
+    let [start, end] = [end.saturating_sub(Duration::from_secs(3_000)), end].map(|time| time.0 / 1_000_000_000);
+    for signal in ["logs", "spans"] {
+        let count = |web| {
+            json(web, &format!("/api/v1/{signal}/query?since=1d&q={}", percent_encoded("* | stats count()")))["rows"]
+                .take()
+        };
+        eventually(&format!("the other collector has all {signal}"), || {
+            let (own, other) = (count(embedded.web), count(reader.web));
+            if own == other && own.is_array() { Ok(()) } else { Err(format!("{other} of {own}")) }
+        });
+    }
+
+    let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
+        let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
+        // Findings also read metrics, which only the collector that took them in has.
+        let other = if path.contains("findings") { &writer } else { &reader };
+        let [own, other] = [&embedded, other].map(|process| comparable(json(process.web, &target)));
+        assert!(own.to_string().len() > 60, "{path}{query} finds too little: {own}");
+        difference(&own, &other, &format!("{path}{query}"))
+    });
+    assert_eq!(differences.collect::<Vec<_>>().join("\n"), "");
+    let names = json(reader.web, "/api/v1/names?q=paymnt");
+    assert!(names.to_string().contains("payment"), "{names}");
+    let in_view = cluster.nodes[2]
+        .sql("SELECT count() FROM outrigger.otel_traces WHERE Tenant = 'default' AND StatusCode = 'Error'");
+    let failed = json(
+        embedded.web,
+        &format!("/api/v1/spans/query?since=1d&q={}", percent_encoded("status:error | stats count()")),
+    );
+    assert!(failed["rows"].to_string().contains(&in_view.unwrap()), "{failed}");
+    [embedded, writer, reader].into_iter().for_each(stopped_cleanly);
+}
