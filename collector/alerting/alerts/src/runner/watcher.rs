@@ -23,7 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest time between two looks at a tenant.
 const LOOK_INTERVAL: Duration = Duration::from_secs(15);
 /// A tenant rests this many times the CPU time of its look, and less before the look that may open an incident.
-const REST_FACTOR: u32 = 60;
+const REST_FACTOR: u32 = 100;
 const PENDING_REST_FACTOR: u32 = 10;
 /// A look that takes less does not count among those that share the time.
 const CHEAP_LOOK: Duration = Duration::from_millis(5);
