@@ -5,9 +5,11 @@ use crate::dashboards::{CLICKHOUSE_ROW, evaluate, panel_queries};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::ways_in::found;
+use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use testkit::clickhouse::ClickHouse;
+use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::repository;
@@ -101,4 +103,26 @@ fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
     eventually("the query runs in ClickHouse", || running() == "1");
     drop(caller);
     eventually("the query has ended in ClickHouse", || running() == "0");
+}
+
+#[test]
+fn the_tables_and_the_position_file_of_version_1_are_read() {
+    let (dir, sample) = (tempfile::tempdir().unwrap(), repository().join("tests/formats/clickhouse-1"));
+    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let (node, tables) = (&clickhouse.nodes[0], fs::read_to_string(sample.join("tables.sql")).unwrap());
+    tables.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
+    let process = start_ready(&plan_of(dir.path(), "reader", node.http));
+    for (signal, query, body) in [("logs", "결제 code=402", "결제 declined"), ("spans", "duration>200ms", "POST /pay")]
+    {
+        let query = percent_encoded(&format!("{query} service=shop trace_id=0af7651916cd43dd8448eb211c80319c"));
+        let target = format!("/api/v1/{signal}/search?start=1798660000&end=1798660001&q={query}");
+        eventually(body, || json(process.web, &target)["records"].to_string().contains(body));
+    }
+    stopped_cleanly(process);
+
+    // The position is beyond the end of an empty log.
+    let plan = plan_of(dir.path(), "restored", node.http);
+    fs::create_dir_all(plan.data_dir.join("clickhouse")).unwrap();
+    fs::copy(sample.join("position"), plan.data_dir.join("clickhouse/logs")).unwrap();
+    check_refused(&plan, "has this collector's records up to position 3,");
 }

@@ -32,16 +32,28 @@ const REQUESTS: [(&str, &str); 19] = [
     ("/tempo/api/search?q=", "{ status = error } >> { kind = client }"),
 ];
 /// These describe the work of a query, or how a record arrived at the collector that took it in.
-const OF_THE_STORE: [&str; 10] =
-    ["stats", "metrics", "took_ms", "scanned", "matched", "id", "next", "position", "newest_sequence", "observed_time"];
+const OF_THE_STORE: [&str; 11] = [
+    "stats",
+    "metrics",
+    "took_ms",
+    "scanned",
+    "matched",
+    "id",
+    "next",
+    "position",
+    "sequence",
+    "newest_sequence",
+    "observed_time",
+];
 
 fn comparable(mut value: Value) -> Value {
     match &mut value {
         Value::Object(fields) => {
             fields.retain(|key, _| !OF_THE_STORE.contains(&key.as_str()));
             // The example of a statement is one of its slowest calls, and which one depends on the order of reading.
-            if fields.contains_key("is_n_plus_one") {
-                assert!(fields.remove("trace_id").is_some_and(|id| id.is_string()), "{fields:?}");
+            if let (true, Some(id)) = (fields.contains_key("is_n_plus_one"), fields.get_mut("trace_id")) {
+                *id = id.is_string().into();
+                fields.remove("trace_time");
             }
             fields.values_mut().for_each(|field| *field = comparable(field.take()));
         }
@@ -94,6 +106,12 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
             if own == other && own.is_array() { Ok(()) } else { Err(format!("{other} of {own}")) }
         });
     }
+    let stored_samples = |web| {
+        let accounts = json(web, "/api/v1/ingest")["accounts"].take();
+        let is_wanted = |account: &&Value| account["tenant"] == "default" && account["signal"] == "metrics";
+        accounts.as_array().unwrap().iter().find(is_wanted).map(|account| account["stored"].clone())
+    };
+    eventually("the writer has all metrics", || stored_samples(embedded.web) == stored_samples(writer.web));
 
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
         let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
