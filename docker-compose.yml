@@ -17,6 +17,10 @@
 #
 #     export COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://kafka:9092
 #
+# To store telemetry in ClickHouse, set these. For both Kafka and ClickHouse, separate the profiles by a comma.
+#
+#     export COMPOSE_PROFILES=clickhouse CLICKHOUSE_URL=http://clickhouse:8123
+#
 # The web UI is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its dashboards are in the
 # folder Outrigger. Senders present the token:
 #
@@ -26,7 +30,6 @@
 # A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
 # An edit of secrets/hashes/tokens.yaml takes effect within seconds, and one of docker/*.yaml after `docker compose restart`.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
-# docker/three-collectors.yml adds two collectors and a bucket.
 # `cargo xtask test compose` checks this file against the program. `cargo xtask test containers` starts it, but has never been run.
 x-logging: &logging
   driver: json-file
@@ -37,7 +40,7 @@ x-proxy: &proxy
   HTTPS_PROXY: ${HTTPS_PROXY:-}
   HTTP_PROXY: ${HTTP_PROXY:-}
   ALL_PROXY: ${ALL_PROXY:-}
-  NO_PROXY: collector,cache-proxy,queue-bridge,bucket,${NO_PROXY:-}
+  NO_PROXY: collector,cache-proxy,queue-bridge,clickhouse,${NO_PROXY:-}
 
 x-outrigger: &outrigger
   image: outrigger
@@ -58,7 +61,11 @@ services:
     <<: *outrigger
     build: .
     command: [collector]
-    environment: { <<: *proxy, OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml }
+    # On its first start with ClickHouse, the collector exits until that answers, and is restarted.
+    environment:
+      <<: *proxy
+      OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml
+      CLICKHOUSE_URL: ${CLICKHOUSE_URL:-}
     mem_limit: 4g
     ports:
       - "127.0.0.1:4317:4317"
@@ -73,6 +80,28 @@ services:
       interval: 10s
       timeout: 5s
       start_period: 30s
+
+  # The alternative to the collector's embedded store. It has no published port and no password.
+  clickhouse:
+    image: clickhouse/clickhouse-server:26.7
+    profiles: [clickhouse]
+    restart: unless-stopped
+    stop_grace_period: 60s
+    mem_limit: 6g
+    logging: *logging
+    environment:
+      # Otherwise the user `default` may connect only from within the container.
+      CLICKHOUSE_SKIP_USER_SETUP: 1
+    ulimits:
+      nofile: 262144
+    volumes:
+      - clickhouse-data:/var/lib/clickhouse
+    security_opt: ["no-new-privileges:true"]
+    healthcheck:
+      test: [CMD, clickhouse-client, --query, SELECT 1]
+      interval: 10s
+      timeout: 5s
+      start_period: 60s
 
   # One address for the cache of every service. Its callers' tokens have the scope `cache`.
   cache-proxy:
@@ -223,6 +252,7 @@ services:
 
 volumes:
   outrigger-data:
+  clickhouse-data:
   rabbitmq-data:
   kafka-data:
   grafana-data:

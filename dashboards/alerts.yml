@@ -74,15 +74,10 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "the upload backlog of {{ $labels.instance }} is not shrinking; check its log" }
       - alert: OutriggerCollectorMissing
-        expr: outrigger_other_collectors{state=~"silent|behind"} > 0
+        expr: outrigger_missing_collectors > 0
         for: 5m
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} sees a collector that is {{ $labels.state }}; see /api/v1/collectors" }
-      - alert: OutriggerCollectorIncomplete
-        expr: outrigger_other_collectors{state="incomplete"} > 0
-        for: 1h
-        labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} is missing data from another collector; see /api/v1/collectors" }
+        annotations: { summary: "{{ $labels.instance }} lacks the newest data of a collector; see /api/v1/collectors" }
       - alert: OutriggerBucketRequestsFail
         expr: rate(outrigger_bucket_failures_total[5m]) / rate(outrigger_bucket_requests_total[5m]) > 0.1
         for: 10m

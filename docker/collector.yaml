@@ -13,8 +13,8 @@ collector:
   # scrape: { files: [/etc/outrigger/prometheus.yml] }
   # To receive syslog, also publish this port in docker-compose.yml.
   # syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [172.16.0.0/12] }]
-  # To store logs and spans in your ClickHouse (preview); see docs/operations/clickhouse.md.
-  # clickhouse: { url: "https://clickhouse.example:8443" }
+  # Without a URL, the embedded store is used; see docs/operations/clickhouse.md.
+  clickhouse: { url: "${env:CLICKHOUSE_URL:-}" }
   # What the pages Caches and Queues show.
   bridges:
     caches: [{ name: cache-proxy, url: "http://cache-proxy:7071" }]

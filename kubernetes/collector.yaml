@@ -1,5 +1,5 @@
 # Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
-# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a bucket.
+# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a ClickHouse.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -8,8 +8,9 @@ resources:
   - cache-proxy.yaml
   - queue-bridge.yaml
   - network.yaml
-# `bucket` runs three collectors that share a bucket, and `broker` runs two queue-bridges on a RabbitMQ or Kafka. Keep one or both:
-# components: [bucket, broker]
+# `clickhouse` runs three collectors on a ClickHouse, and `broker` two queue-bridges on a RabbitMQ or Kafka. In place of `clickhouse`,
+# `bucket` keeps a copy of one collector's data in S3. Keep what you need:
+# components: [clickhouse, broker]
 configMapGenerator:
   - name: outrigger-config
     files:

@@ -1,4 +1,4 @@
-//! `bench bucket`: what a bucket costs, and how soon collectors that share it respond. The store is MinIO, 20 ms away.
+//! `bench bucket`: what a bucket costs a collector, and how fast parts are read from it. The store is MinIO, 20 ms away.
 //!
 //! Always true: a wrong count ends the run as failed. A figure that misses its goal does not.
 //!
@@ -6,10 +6,9 @@
 
 mod cold;
 mod cpu;
-mod delays;
-mod failover;
 mod settings;
 mod store;
+mod wait;
 
 pub use settings::{BucketSettings, Figure};
 
@@ -67,9 +66,7 @@ pub fn run(settings: &BucketSettings) -> io::Result<()> {
             match figure {
                 Figure::Cpu => cpu::measure(&mut run, &load, settings.rate),
                 Figure::Cold => cold::measure(&mut run, &load),
-                Figure::Seen => delays::seen(&mut run),
-                Figure::Wait => delays::wait(&mut run),
-                Figure::Failover => failover::measure(&mut run),
+                Figure::Wait => wait::measure(&mut run),
             }?;
             if run.binary.is_none() {
                 figures.extend(run.figures);
@@ -116,7 +113,7 @@ impl Run<'_> {
         Ok(ProcessPlan { binary: self.binary.clone(), ..ProcessPlan::in_dir(&dir) })
     }
 
-    /// The plan of a collector. Those of one `group` follow each other. `settings` are more keys of `collector.bucket`.
+    /// The plan of a collector. Each `group` has a prefix of its own. `settings` are more keys of `collector.bucket`.
     fn member(&self, group: &str, name: &str, settings: &str) -> io::Result<ProcessPlan> {
         let url = self.store.url(&format!("{}{group}", if self.binary.is_some() { "before-" } else { "" }));
         let collector_yaml = format!("  bucket: {{ url: \"{url}\", name: {name}, {settings} }}\n");
@@ -129,7 +126,7 @@ impl Run<'_> {
     }
 }
 
-fn start(plan: &ProcessPlan) -> io::Result<OutriggerProcess> {
+pub(crate) fn start(plan: &ProcessPlan) -> io::Result<OutriggerProcess> {
     OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)
 }
 
@@ -139,7 +136,11 @@ fn sealing_soon(mut plan: ProcessPlan) -> ProcessPlan {
 }
 
 /// Waits until `holds`, and returns the time of that.
-fn wait_until(awaited: &str, pause: Duration, mut holds: impl FnMut() -> io::Result<bool>) -> io::Result<Instant> {
+pub(crate) fn wait_until(
+    awaited: &str,
+    pause: Duration,
+    mut holds: impl FnMut() -> io::Result<bool>,
+) -> io::Result<Instant> {
     let begun = Instant::now();
     while !holds()? {
         if begun.elapsed() > TIMEOUT {
@@ -148,12 +149,6 @@ fn wait_until(awaited: &str, pause: Duration, mut holds: impl FnMut() -> io::Res
         thread::sleep(pause);
     }
     Ok(Instant::now())
-}
-
-/// Waits until the process follows this many running collectors.
-fn wait_following(process: &OutriggerProcess, others: u64) -> io::Result<()> {
-    let follows = || Ok(metric_of(process, "outrigger_other_collectors{state=\"live\"}").is_ok_and(|is| is == others));
-    wait_until("the other collectors are followed", Duration::from_millis(50), follows).map(drop)
 }
 
 /// Waits until the records of the load are in parts, and those in the bucket if there is one.
@@ -172,7 +167,7 @@ fn wait_sealed(process: &OutriggerProcess) -> io::Result<()> {
 }
 
 /// The number of log records since yesterday, and whether the response is complete.
-fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
+pub(crate) fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
     let [start, end] = [yesterday(), now().saturating_add(TIMEOUT)].map(|time| time.to_string());
     let target = format!("/api/v1/logs/histogram?start={start}&end={end}&interval=1h");
     let page = http_client::get(process.web, &target, DEADLINE)?.json()?;
@@ -181,7 +176,7 @@ fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
 }
 
 /// Waits for a complete response with this many records, and returns its time. More records fail at once.
-fn wait_count(process: &OutriggerProcess, records: u64) -> io::Result<Instant> {
+pub(crate) fn wait_count(process: &OutriggerProcess, records: u64) -> io::Result<Instant> {
     wait_until(&format!("{records} records are found"), Duration::from_millis(20), || match count(process)? {
         (found, _) if found > records => Err(io::Error::other(format!("{found} records are found of {records} sent"))),
         result => Ok(result == (records, true)),

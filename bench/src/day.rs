@@ -12,7 +12,7 @@ mod sample;
 mod settings;
 
 pub(crate) use client::{QueryClient, Timings, same};
-pub(crate) use feeding::{POLL_INTERVAL, Route, WORK, send, send_to, wake_machine};
+pub(crate) use feeding::{POLL_INTERVAL, Route, WORK, feed, send, send_to, wake_machine};
 pub use settings::DaySettings;
 
 use crate::figures::{SizeOf, millis, p50, p95, seconds_per_million};

@@ -127,6 +127,21 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
     run.end(syncs)
 }
 
+/// Sends the hour to a collector. Returns the query parameters of its range, and a check of the response about the graph.
+pub(crate) fn send_hour(
+    settings: &FleetPageSettings,
+    process: &OutriggerProcess,
+) -> io::Result<(String, impl Fn(&Value) -> io::Result<()> + use<>)> {
+    let end = now();
+    let hour = TimeRange { start: end.saturating_sub(HOUR), end };
+    let traces = FleetTraces::new(settings, hour);
+    crate::day::feed(process, &traces)?;
+    crate::day::feed(process, &FleetLogs::new(settings.logs, hour))?;
+    Ok((format!("start={}&end={}", text_of(hour.start), text_of(end)), move |graph: &Value| {
+        check_graph(graph, &traces)
+    }))
+}
+
 /// Runs the rounds of one of [`QUERIES`] on each build that has it.
 fn measure(run: &mut DayRun<'_>, builds: &mut [Build], query: usize, hour: TimeRange) -> io::Result<()> {
     let mut asked = Vec::new();
@@ -188,7 +203,7 @@ impl Build {
 }
 
 /// The failing service is named by a fault, by a new message and by a release.
-fn check_findings(response: &Value) -> io::Result<()> {
+pub(crate) fn check_findings(response: &Value) -> io::Result<()> {
     let failing = service_name(FAILING);
     ["faults", "patterns", "releases"].into_iter().try_for_each(|kind| {
         let services: Vec<&str> = list(&response[kind]).iter().filter_map(|found| found["service"].as_str()).collect();

@@ -1,12 +1,13 @@
 //! Load generators and benchmarks for `cargo xtask bench`. Each benchmark compares Outrigger with a peer or a baseline.
 //!
 //! Two sides of a comparison always take turns in short rounds (ABAB), because the speed of a shared machine drifts;
-//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`first_page`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`rules`], [`spans`], [`ui`], [`versus`] and [`store_cost`].
+//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`clickhouse`], [`first_page`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`rules`], [`spans`], [`ui`], [`versus`] and [`store_cost`].
 
 pub mod ack;
 pub mod broker;
 pub mod bucket;
 pub mod cache;
+pub mod clickhouse;
 pub mod first_page;
 pub mod footprint;
 pub mod lines;

@@ -104,6 +104,15 @@ impl OverHttp {
     }
 }
 
+/// A sender that repeats a refused request.
+pub struct Patient(pub OverHttp);
+
+impl Target for Patient {
+    fn send(&mut self, body: &Bytes) -> io::Result<()> {
+        self.0.send_until_taken(body)
+    }
+}
+
 impl Target for OverHttp {
     fn send(&mut self, body: &Bytes) -> io::Result<()> {
         let headers = [("content-type", "application/x-protobuf")];

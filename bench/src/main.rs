@@ -24,10 +24,13 @@ enum Benchmark {
         #[arg(value_parser = bench::broker::BROKERS)]
         broker: Option<String>,
     },
-    /// The cost of a bucket, and the lag between collectors that share one; needs MinIO
+    /// The cost of a bucket, and queries of parts that are only there; needs MinIO
     Bucket(bench::bucket::BucketSettings),
     /// The cache beside Redis, Valkey and another proxy
     Cache,
+    /// Collectors on ClickHouse: their cost, the lag between them, and what the first page fetches
+    #[command(name = "clickhouse")]
+    ClickHouse(bench::clickhouse::ClickHouseSettings),
     /// CPU time of findings, services and patterns on an hour of 60 services
     Fleet(bench::first_page::FleetPageSettings),
     /// Threads and disk space of an idle process
@@ -90,6 +93,7 @@ fn main() -> ExitCode {
         Benchmark::Broker { broker } => bench::broker::run(broker.as_deref()),
         Benchmark::Bucket(settings) => bench::bucket::run(&settings),
         Benchmark::Cache => bench::cache::run(),
+        Benchmark::ClickHouse(settings) => bench::clickhouse::run(&settings),
         Benchmark::Fleet(settings) => bench::first_page::run(&settings),
         Benchmark::Footprint { before } => bench::footprint::run(before),
         Benchmark::Lines(settings) => bench::lines::run(&settings),

@@ -4,10 +4,7 @@
 //! takes in and answers what it can, and checks the store when it is back.
 
 pub(crate) mod adopt;
-pub(crate) mod deletes;
-pub(crate) mod follow;
 pub(crate) mod publish;
-pub(crate) mod share;
 
 use crate::config::BucketConfig;
 use crate::error::CollectorError;

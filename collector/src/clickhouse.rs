@@ -1,14 +1,27 @@
-//! Connects the stores of logs and spans to ClickHouse, and starts and stops the tasks that write there.
+//! Connects the stores to ClickHouse, and starts and stops the tasks that write there. Also opens the stores for a move.
 
-use crate::components::Components;
-use crate::config::ClickHouseConfig;
+use crate::components::{Components, METRICS_DIR, store_dir};
+use crate::config::{ClickHouseConfig, CollectorConfig};
 use crate::error::CollectorError;
-use basics::{ErrorClass, error_chain};
-use clickhouse_store::{ClickHouseStore, Client};
-use clickhouse_writer::{Presence, Writer, WriterError, WriterResources, WriterStats, has_written};
-use service::{Environment, Shutdown, Tasks};
+use crate::share::Storage;
+use api::KnownCollectors;
+use api_core::peers::Peers;
+use api_types::collectors::{Collector, Collectors};
+use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
+use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
+use clickhouse_writer::{
+    Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
+    has_written, is_moving,
+};
+use metric_store::{MetricStore, MetricStoreSettings};
+use model::CollectorId;
+use pipeline::{Signal, Telemetry, TenantDirectory, open_collector_id};
+use record_store::{PartSettings, RecordStore};
+use service::{BoxFuture, Environment, Shutdown, Tasks};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// A later start waits this long for ClickHouse before it accepts requests without it.
@@ -16,8 +29,11 @@ const START_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The tasks that write to ClickHouse and read its commits.
 pub(crate) struct InClickHouse {
-    presence: Presence,
-    writers: Vec<Writer>,
+    pub(crate) presence: Presence,
+    /// Until they are started.
+    writers: Option<(Vec<Writer>, SampleWriter)>,
+    descriptions: Descriptions,
+    sources: MetricSources,
     tasks: Tasks,
     shutdown: Shutdown,
 }
@@ -26,10 +42,13 @@ impl InClickHouse {
     /// Must precede the replay. On the first start ClickHouse must be reachable; later, records wait for it in the log.
     pub(crate) async fn connect(
         config: Option<&ClickHouseConfig>,
-        components: &Components,
+        components: &mut Components,
         environment: &Environment,
     ) -> Result<Option<InClickHouse>, CollectorError> {
         let Environment { disk, data_dir, clock, .. } = environment;
+        if is_moving(&**disk, data_dir) {
+            return Err(CollectorError::HalfMoved);
+        }
         let has_written = has_written(&**disk, data_dir);
         let Some(config) = config else {
             return if has_written {
@@ -54,35 +73,67 @@ impl InClickHouse {
         for of in components.signals() {
             let writer =
                 Writer::open(WriterResources { client: &client, disk, data_dir }, of.ingest.clone(), &of.store).await?;
+            let checked = if is_reachable { timeout(START_TIMEOUT, writer.check_position()).await.ok() } else { None };
+            // Otherwise the writer checks before its first insert.
+            if let Some(Err(error @ WriterError::LogBehind { .. })) = checked {
+                return Err(error.into());
+            }
             of.store.continue_in(Arc::new(store.clone()), writer.position());
             writers.push(writer);
         }
         let collector = components.logs.store.collector();
+        let crate::components::MetricComponents { ingest, fleet, history } = components.metrics.clone();
+        let sources = MetricSources { ingest, fleet, history, collector, clock: clock.clone() };
+        let samples =
+            SampleWriter::open(WriterResources { client: &client, disk, data_dir }, store.clone(), sources.clone())?;
+        let descriptions = Descriptions::new(sources.ingest.tenants().clone());
         let presence = Presence {
             name: service::machine::host_name()
                 .map_or_else(|| collector.to_string(), |host| format!("{host}-{collector}")),
             ingest: components.logs.ingest.clone(),
-            writers: writers.iter().map(Writer::stats).collect(),
+            writers: writers.iter().map(Writer::stats).chain([samples.stats()]).collect(),
+            known: Arc::default(),
             missing: components.missing.clone(),
             client,
             store,
             collector,
         };
+        sources.fleet.label_totals(&presence.name);
+        sources.fleet.include_families(Box::new(descriptions.clone()));
+        let others = Arc::new(Others(presence.clone()));
+        components.api.configure(|state| {
+            state.query.peers = Some(others.clone());
+            state.collectors = Some(others.clone());
+        });
         if is_reachable {
             let first = timeout(START_TIMEOUT, async { tokio::join!(presence.announce(), presence.refresh()) });
             basics::ignore_error(first.await, "both are repeated");
         }
-        Ok(Some(InClickHouse { presence, writers, tasks: Tasks::new(), shutdown: Shutdown::new() }))
+        let (writers, tasks, shutdown) = (Some((writers, samples)), Tasks::new(), Shutdown::new());
+        Ok(Some(InClickHouse { presence, writers, descriptions, sources, tasks, shutdown }))
     }
 
-    pub(crate) fn stats(&self) -> Vec<Arc<WriterStats>> {
-        self.presence.writers.clone()
+    /// What the other collectors call this one.
+    pub(crate) fn name(&self) -> &str {
+        &self.presence.name
+    }
+
+    pub(crate) fn storage(&self) -> Storage {
+        Storage::ClickHouse(Documents::new(self.presence.client.clone()), Handle::current())
     }
 
     pub(crate) fn start(&mut self) {
-        self.writers
-            .drain(..)
-            .for_each(|writer| self.tasks.spawn("clickhouse writer", writer.run(self.shutdown.clone())));
+        let Some((records, samples)) = self.writers.take() else { return };
+        records.into_iter().for_each(|writer| self.tasks.spawn("clickhouse writer", writer.run(self.shutdown.clone())));
+        self.tasks.spawn("clickhouse writer", samples.run(self.shutdown.clone()));
+        let (descriptions, sources) = (self.descriptions.clone(), self.sources.clone());
+        let (client, shutdown) = (self.presence.client.clone(), self.shutdown.clone());
+        self.tasks.spawn("clickhouse descriptions", async move {
+            tokio::select! {
+                () = descriptions.run(&client, &sources) => {}
+                () = shutdown.requested() => {}
+            }
+        });
         self.tasks.spawn("clickhouse presence", self.presence.clone().run(self.shutdown.clone()));
     }
 
@@ -95,4 +146,90 @@ impl InClickHouse {
         basics::ignore_error(announced, "the others report this collector as overdue until it is back");
         late
     }
+}
+
+/// All collectors, as the API asks them.
+struct Others(Presence);
+
+impl Peers for Others {
+    fn name_of(&self, collector: CollectorId) -> Option<String> {
+        self.0.known.lock().iter().find(|one| one.collector == collector).map(|one| one.name.clone())
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.0.catch_up())
+    }
+
+    fn spread(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.0.spread())
+    }
+}
+
+impl KnownCollectors for Others {
+    fn collectors(&self) -> Collectors {
+        let collector = |one: &Heartbeat| {
+            let state = match one.complete_until {
+                Timestamp::MAX => "stopped",
+                _ if self.0.is_overdue(one) => "behind",
+                _ => "live",
+            };
+            let stored_until = Some(one.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
+            let (is_self, stored_until) =
+                (one.collector == self.0.collector, stored_until.map(service::json::Time::of));
+            Collector { name: one.name.clone(), is_self, state: state.to_owned(), problem: None, stored_until }
+        };
+        let mut collectors = Vec::from_iter(self.0.known.lock().iter().map(collector));
+        collectors.sort_by(|one, other| one.name.cmp(&other.name));
+        Collectors { is_read_only: false, collectors }
+    }
+}
+
+/// Moves the parts of a data directory, which must not be in use, into ClickHouse, and removes them. It blocks, and needs a runtime with
+/// several threads. What is not in parts stays in the write-ahead log, from where the collector stores it at its next start.
+///
+/// # Errors
+/// When ClickHouse or the disk fails, or a part is damaged. A further call continues the move.
+pub fn move_to_clickhouse(
+    (config, clickhouse): (&CollectorConfig, &ClickHouseConfig),
+    (disk, data_dir): (&Arc<dyn Disk>, &Path),
+    runtime: &Handle,
+    report: &dyn Fn(MoveProgress),
+) -> Result<(), CollectorError> {
+    let client = &Client::new(clickhouse.settings()).map_err(WriterError::from)?;
+    runtime.block_on(clickhouse_store::prepare(client)).map_err(WriterError::from)?;
+    let (settings, tenants) =
+        (config.component_settings(data_dir.to_owned())?, Arc::new(TenantDirectory::open(disk.clone(), data_dir)?));
+    let collector = open_collector_id(&**disk, data_dir, service::clock::random_u64()).map_err(CollectorError::Id)?;
+    let mover = Mover {
+        resources: WriterResources { client, disk, data_dir },
+        tenants: &tenants,
+        collector,
+        now: basics::Clock::now(&service::SystemClock::new()),
+        runtime,
+        report,
+    };
+    for signal in Signal::ALL {
+        let store = RecordStore::open_for(
+            collector,
+            signal,
+            disk.clone(),
+            &data_dir.join(store_dir(signal)),
+            PartSettings::SEALED,
+        );
+        let store = store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?;
+        mover.move_records(
+            &store,
+            &settings.retention_of(signal.into(), settings.storage(signal).retention, tenants.clone()),
+        )?;
+    }
+    let store = MetricStore::open(
+        disk.clone(),
+        &data_dir.join(METRICS_DIR),
+        MetricStoreSettings::default(),
+        &MemoryBudget::new(GIB),
+    )?;
+    Ok(mover.move_samples(
+        &store,
+        &settings.retention_of(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
+    )?)
 }

@@ -29,10 +29,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use wal::{Recovery, SegmentPreparer, WalSettings, WalWriter};
 
-pub(crate) use metrics::MetricComponents;
+pub(crate) use metrics::{MetricComponents, STORE_DIR as METRICS_DIR};
 
 /// The directory of a signal's store, relative to the data directory.
-fn store_dir(signal: Signal) -> &'static str {
+pub(crate) fn store_dir(signal: Signal) -> &'static str {
     match signal {
         Signal::Logs => "logs",
         Signal::Spans => "spans",
@@ -70,7 +70,7 @@ pub(crate) struct StorageSettings {
 }
 
 impl ComponentSettings {
-    fn storage(&self, signal: Signal) -> StorageSettings {
+    pub(crate) fn storage(&self, signal: Signal) -> StorageSettings {
         match signal {
             Signal::Logs => self.logs,
             Signal::Spans => self.spans,
@@ -78,7 +78,7 @@ impl ComponentSettings {
     }
 
     /// The retention rules of a signal, with its default.
-    fn retention_of(
+    pub(crate) fn retention_of(
         &self,
         signal: Telemetry,
         default: RetentionSettings,
@@ -153,8 +153,8 @@ pub(crate) struct Workers {
     /// The threads that evaluate rules, and the task that sends alerts.
     pub(crate) rules: Runners,
     pub(crate) forwarders: Vec<Forwarder>,
-    /// Only with a bucket.
-    pub(crate) sharing: Option<crate::bucket::share::Sharing>,
+    /// Only with a bucket or ClickHouse.
+    pub(crate) sharing: Option<crate::share::Sharing>,
 }
 
 /// Reads and verifies all stores of a data directory without changing anything. The directory must not be in use. A
@@ -308,7 +308,6 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         external_url: external_url.into(),
         incident: None,
         collectors: None,
-        adopter: None,
     };
     let api = Api::new(state, crate::openapi::openapi_document);
     let workers = Workers {

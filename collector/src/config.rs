@@ -56,9 +56,10 @@ const SEGMENT_STEP_BYTES: u64 = 4 * KIB;
 pub struct CollectorConfig {
     /// The cache-proxies and queue-bridges to show in the web UI. Bridges that run in this process need no entry.
     pub bridges: BridgesConfig,
-    /// An object store that keeps a copy of all data, and lets collectors query each other's data.
+    /// An object store that keeps a copy of all data, and can be the only place of old parts.
     pub bucket: Option<BucketConfig>,
-    /// A ClickHouse database that stores the logs and spans of several collectors (preview).
+    /// A ClickHouse database that stores the telemetry and the shared state of several collectors.
+    #[serde(deserialize_with = "clickhouse::unless_empty")]
     pub clickhouse: Option<ClickHouseConfig>,
     /// Other OTLP endpoints that get a copy of incoming telemetry: a central Outrigger, a Collector, or a distributed
     /// store.

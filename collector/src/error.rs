@@ -64,14 +64,19 @@ pub enum CollectorError {
     ClickHouse(#[from] clickhouse_writer::WriterError),
     /// The data directory has used ClickHouse, and the configuration names none.
     #[error(
-        "the logs and spans of {} are in ClickHouse; set collector.clickhouse.url, or delete its directory `clickhouse` to go on \
-         without them",
+        "the data of {} is in ClickHouse; set collector.clickhouse.url, or delete its directory `clickhouse` to go on \
+         without that data",
         data_dir.display()
     )]
     NoClickHouse {
         /// The directory.
         data_dir: std::path::PathBuf,
     },
+    /// Some data is both in parts and in ClickHouse.
+    #[error(
+        "a move to ClickHouse was interrupted; repeat `outrigger data move-to-clickhouse` before you start the collector"
+    )]
+    HalfMoved,
     /// The bucket cannot be used.
     #[error(transparent)]
     Bucket(#[from] bucket::BucketError),
@@ -172,7 +177,7 @@ impl CollectorError {
             | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
             CollectorError::Forward(_) | CollectorError::Mask(_) => ErrorClass::Invalid,
             CollectorError::ClickHouse(error) => error.class(),
-            CollectorError::NoClickHouse { .. } => ErrorClass::Invalid,
+            CollectorError::NoClickHouse { .. } | CollectorError::HalfMoved => ErrorClass::Invalid,
             CollectorError::Bucket(error) => error.class(),
             CollectorError::Publish(error) => error.class(),
             CollectorError::Renamed { .. } | CollectorError::Name { .. } => ErrorClass::Invalid,

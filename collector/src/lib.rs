@@ -25,11 +25,14 @@ mod openapi;
 mod own_metrics;
 mod read_only;
 mod readiness;
+mod share;
 mod threads;
 
 pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
 pub use alerts::rule_files::{RulesReport, check_rules};
 pub use alerts::{AlertReceiver, Matcher};
+pub use clickhouse::move_to_clickhouse;
+pub use clickhouse_writer::{MoveProgress, has_written as uses_clickhouse};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DropRuleConfig,

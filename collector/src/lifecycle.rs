@@ -5,8 +5,7 @@
 //! the writers of ClickHouse, publisher.
 
 use crate::apps::WebApp;
-use crate::bucket::adopt::AdoptedCollectors;
-use crate::bucket::{BucketUse, OpenBucket, deletes, follow, publish};
+use crate::bucket::{BucketUse, OpenBucket, publish};
 use crate::clickhouse::InClickHouse;
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
@@ -14,15 +13,15 @@ use crate::error::CollectorError;
 use crate::listeners::{Addresses, Bound, Handlers, Listeners};
 use crate::own_metrics::OwnMetrics;
 use crate::readiness::Readiness;
+use crate::share::{self, Storage};
 use crate::threads::Threads;
 use crate::{log_watch, metrics};
 use api::Bridges;
 use forwarder::ForwardApi;
-use replication::{Folder, Follower};
+use replication::Folder;
 use scraper::Scraper;
 use service::{BoxFuture, Environment, Health, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 use ui::Endpoints;
 use wal::Recovery;
@@ -42,12 +41,10 @@ pub struct Prepared {
     clickhouse: Option<InClickHouse>,
 }
 
-/// What a collector has besides when it shares a bucket.
+/// What a collector has besides when it has a bucket.
 struct InBucket {
     open: OpenBucket,
     folder: Folder,
-    follower: Arc<Follower>,
-    adopted: AdoptedCollectors,
 }
 
 /// A running collector. End it with [`Collector::stop`]; if it is dropped instead, its threads run until the process
@@ -63,7 +60,6 @@ pub struct Collector {
     health: Health,
     addresses: Addresses,
     own_endpoint: String,
-    adopted: Option<AdoptedCollectors>,
     clickhouse: Option<InClickHouse>,
 }
 
@@ -156,7 +152,8 @@ impl Prepared {
             },
             health: health.clone(),
             readiness: Readiness::new(&environment, components.log.clone())
-                .with_publisher(components.publisher.clone()),
+                .with_publisher(components.publisher.clone())
+                .with_clickhouse(clickhouse.as_ref().map(|clickhouse| clickhouse.presence.clone())),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
@@ -164,14 +161,12 @@ impl Prepared {
         listeners.scrape(scraper);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
-        if let Some(InBucket { open, folder, follower, .. }) = &bucket {
+        if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
-            follower.run(&watch, &watch_shutdown);
-            watch.spawn("deletes", deletes::apply(&open.bucket, folder, &components, watch_shutdown.clone()));
             components.publisher.iter().for_each(|publisher| metrics::show_publisher(registry, publisher.clone()));
         }
         if let Some(clickhouse) = &mut clickhouse {
-            metrics::show_clickhouse(registry, clickhouse.stats(), environment.clock.clone());
+            metrics::show_clickhouse(registry, clickhouse.presence.clone(), environment.clock.clone());
             clickhouse.start();
         }
         let own = OwnMetrics {
@@ -182,12 +177,14 @@ impl Prepared {
             rules: components.book.clone(),
             clock: environment.clock.clone(),
             // Collectors in containers all listen on the same address.
-            instance: bucket
-                .as_ref()
-                .map_or_else(|| addresses.web.to_string(), |bucket| bucket.folder.name().to_string()),
+            instance: match (&bucket, &clickhouse) {
+                (Some(bucket), _) => bucket.folder.name().to_string(),
+                (None, Some(clickhouse)) => clickhouse.name().to_owned(),
+                (None, None) => addresses.web.to_string(),
+            },
         };
         watch.spawn("own metrics", own.run(watch_shutdown.clone()));
-        let (health, adopted) = (health.clone(), bucket.map(|bucket| bucket.adopted));
+        let health = health.clone();
         Collector {
             components,
             threads,
@@ -198,7 +195,6 @@ impl Prepared {
             health,
             addresses,
             own_endpoint,
-            adopted,
             clickhouse,
         }
     }
@@ -234,22 +230,18 @@ impl Collector {
             return Err(CollectorError::HalfRestored { data_dir: environment.data_dir.clone() });
         }
         log_recovery(&workers.recovery);
-        let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &components, &environment).await?;
-        let mut follower = None;
-        if let Some((folder, open)) = &place {
-            let settings = publish::settings_of(&open.config, publish::retention_of(config));
-            publish::connect(open, folder, settings, &mut components, &environment).await?;
-            follower = Some(follow::connect(open, Some(folder.name().clone()), &mut components, &environment));
-        } else {
-            publish::start_without_bucket(&components, &environment)?;
+        let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &mut components, &environment).await?;
+        let bucket = place.map(|(folder, open)| InBucket { open, folder });
+        match &bucket {
+            Some(InBucket { open, folder }) => publish::connect(open, folder, &mut components, &environment).await?,
+            None => publish::start_without_bucket(&components, &environment)?,
         }
-        crate::bucket::share::connect(place.as_ref().map(|(_, open)| open), &components, &mut workers, &environment);
+        let storage = bucket
+            .as_ref()
+            .map(|bucket| Storage::of_bucket(&bucket.open))
+            .or(clickhouse.as_ref().map(InClickHouse::storage));
+        share::connect(storage, &components, &mut workers, &environment);
         let threads = Threads::start(&components, workers).await?;
-        let bucket = place.zip(follower).map(|((folder, open), follower)| {
-            let adopted = AdoptedCollectors::start(&open, &folder, config, &environment);
-            components.api.configure(|state| state.adopter = Some(Arc::new(adopted.clone())));
-            InBucket { open, folder, follower, adopted }
-        });
         Ok(Prepared {
             scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &environment),
             components,
@@ -296,7 +288,6 @@ impl Collector {
         // Clients get only part of the time, so the log is closed cleanly whatever they do. Open-ended streams would
         // keep the listeners from stopping.
         self.components.api.end_streams();
-        self.adopted.iter().for_each(AdoptedCollectors::request_stop);
         let mut late = self.listeners.stop_otlp(left().mul_f32(0.6)).await;
         late.extend(self.listeners.stop_web(left().mul_f32(0.3)).await);
         late.extend(self.sign_in.stop(left().mul_f32(0.2)).await);
@@ -309,13 +300,9 @@ impl Collector {
         if let Some(clickhouse) = &self.clickhouse {
             late.extend(clickhouse.stop(left().mul_f32(0.6)).await);
         }
-        let Some(adopted) = &self.adopted else {
-            late.extend(self.threads.stop_parts(left()).await);
-            return late;
-        };
-        late.extend(self.threads.stop_parts(left().mul_f32(0.5)).await);
+        let share = if self.components.publisher.is_some() { 0.5 } else { 1.0 };
+        late.extend(self.threads.stop_parts(left().mul_f32(share)).await);
         late.extend(self.threads.stop_publisher(&self.components, left()).await);
-        late.extend(adopted.join(left()).await);
         late
     }
 }

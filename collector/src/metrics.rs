@@ -8,11 +8,11 @@ use crate::components::{MetricComponents, RecordComponents};
 use alerts::AlertReceivers;
 use basics::Clock;
 use bucket::Operation;
-use clickhouse_writer::WriterStats;
+use clickhouse_writer::Presence;
 use forwarder::ForwardRoute;
 use pipeline::{AccountView, Ingest, Telemetry, TelemetryLog};
 use record_store::RecordStore;
-use replication::{Follower, PeerState, Publisher};
+use replication::Publisher;
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use std::sync::Arc;
@@ -125,23 +125,15 @@ pub enum Metric {
     UnpublishedBytes,
     /// Publishing: time since the bucket had everything.
     PublishLagSeconds,
-    /// Following: the other collectors, by state.
-    OtherCollectors,
-    /// Following: the lag of the replica that is furthest behind.
-    FollowLagSeconds,
-    /// Following: records decoded into replicas.
-    FollowedRecords,
-    /// Following: failed attempts and skipped objects.
-    FollowFailures,
-    /// Following: memory of the heads of replicas.
-    ReplicaMemoryBytes,
-    /// Following: own requests that were hidden as second copies.
-    SecondCopyRequests,
+    /// ClickHouse: requests that another collector had stored.
+    ClickHouseRetries,
+    /// ClickHouse: collectors whose data is overdue.
+    MissingCollectors,
 }
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 58] = [
+    pub const ALL: [Metric; 54] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -194,12 +186,8 @@ impl Metric {
         Metric::BucketCacheRequests,
         Metric::UnpublishedBytes,
         Metric::PublishLagSeconds,
-        Metric::OtherCollectors,
-        Metric::FollowLagSeconds,
-        Metric::FollowedRecords,
-        Metric::FollowFailures,
-        Metric::ReplicaMemoryBytes,
-        Metric::SecondCopyRequests,
+        Metric::ClickHouseRetries,
+        Metric::MissingCollectors,
     ];
 
     /// Name, meaning, kind and labels.
@@ -442,35 +430,15 @@ impl Metric {
                 "Time since the bucket last had every acknowledged request.",
                 &[],
             ),
-            Metric::OtherCollectors => MetricDef::gauge(
-                "outrigger_other_collectors",
-                "Other collectors in the bucket: `live`, `stopped`, `silent`, `behind` or `incomplete`.",
-                &["state"],
-            ),
-            Metric::FollowLagSeconds => MetricDef::gauge(
-                "outrigger_follow_lag_seconds",
-                "Replication lag of the replica that is furthest behind.",
+            Metric::MissingCollectors => MetricDef::gauge(
+                "outrigger_missing_collectors",
+                "Collectors whose newest data is overdue in ClickHouse. Results name them as missing.",
                 &[],
             ),
-            Metric::FollowedRecords => MetricDef::counter(
-                "outrigger_followed_records_total",
-                "Log records and spans of other collectors that were read before they were written to parts.",
-                &[],
-            ),
-            Metric::FollowFailures => MetricDef::counter(
-                "outrigger_follow_failures_total",
-                "Failed attempts to follow another collector, and objects of its log that were skipped.",
-                &[],
-            ),
-            Metric::ReplicaMemoryBytes => MetricDef::gauge(
-                "outrigger_replica_memory_bytes",
-                "Memory for the recent data of other collectors; following pauses at a quarter of the budget.",
-                &[],
-            ),
-            Metric::SecondCopyRequests => MetricDef::counter(
-                "outrigger_second_copy_requests_total",
-                "Requests whose records were hidden here, because another collector had stored them first.",
-                &[],
+            Metric::ClickHouseRetries => MetricDef::counter(
+                "outrigger_clickhouse_retried_requests_total",
+                "Requests that were not stored in ClickHouse again, because their sender had sent them to another collector before.",
+                &["signal"],
             ),
             Metric::KeptAlerts => MetricDef::gauge(
                 "outrigger_kept_alerts",
@@ -517,13 +485,16 @@ pub(crate) fn show_bucket(registry: &Registry, open: OpenBucket) {
 }
 
 /// Registers the metrics of writing to ClickHouse.
-pub(crate) fn show_clickhouse(registry: &Registry, writers: Vec<Arc<WriterStats>>, clock: Arc<dyn Clock>) {
+pub(crate) fn show_clickhouse(registry: &Registry, presence: Presence, clock: Arc<dyn Clock>) {
     let started = clock.now();
     registry.source(move |samples| {
-        for writer in &writers {
+        let missing = presence.known.lock().iter().filter(|one| presence.is_overdue(one)).count();
+        set(samples, Metric::MissingCollectors, &[], missing as u64);
+        for writer in &presence.writers {
             let signal = [writer.signal.name()];
             set(samples, Metric::ClickHouseRecords, &signal, writer.records.load(Ordering::Relaxed));
             set(samples, Metric::ClickHouseFailures, &signal, writer.failures.load(Ordering::Relaxed));
+            set(samples, Metric::ClickHouseRetries, &signal, writer.retries.load(Ordering::Relaxed));
             // The age of the previous run's requests is unknown until the first of them is stored.
             let since = Some(writer.complete_until()).filter(|time| *time > basics::Timestamp::MIN).unwrap_or(started);
             samples.set(&Metric::ClickHouseLagSeconds.def(), &signal, clock.now().since(since).as_secs_f64());
@@ -538,23 +509,6 @@ pub(crate) fn show_publisher(registry: &Registry, publisher: Publisher) {
         set(samples, Metric::UnpublishedBytes, &["log"], status.log_bytes);
         set(samples, Metric::UnpublishedBytes, &["parts"], status.part_bytes);
         samples.set(&Metric::PublishLagSeconds.def(), &[], status.lag.as_secs_f64());
-    });
-}
-
-/// Registers the metrics of following other collectors.
-pub(crate) fn show_follower(registry: &Registry, follower: Arc<Follower>) {
-    registry.source(move |samples| {
-        let (peers, stats) = (follower.peers(), follower.stats());
-        for state in PeerState::ALL {
-            let count = peers.iter().filter(|peer| peer.state == state).count();
-            set(samples, Metric::OtherCollectors, &[state.name()], count as u64);
-        }
-        let lag = peers.iter().map(|peer| peer.lag).max().unwrap_or_default();
-        samples.set(&Metric::FollowLagSeconds.def(), &[], lag.as_secs_f64());
-        set(samples, Metric::FollowedRecords, &[], stats.records);
-        set(samples, Metric::FollowFailures, &[], stats.failures);
-        set(samples, Metric::ReplicaMemoryBytes, &[], stats.memory_bytes);
-        set(samples, Metric::SecondCopyRequests, &[], stats.second_copies);
     });
 }
 

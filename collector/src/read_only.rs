@@ -1,23 +1,26 @@
 //! Serves the web UI and the API from a bucket alone: `outrigger --read-only`.
 //!
-//! The process has empty stores of its own, and a replica of every collector. It follows views, silences, rules and
-//! alerts. Nothing is received, sealed, published or evaluated.
+//! The process has empty stores of its own, and shows the sealed parts of every collector in the bucket, with their views,
+//! silences and saved rules. Nothing is received, sealed, published or evaluated.
 //!
 //! Always true: nothing is written to the bucket, and everything in the data directory can be deleted.
 
 use crate::access;
 use crate::apps::{ResponseFuture, WebApp};
-use crate::bucket::{BucketUse, OpenBucket, follow, share};
+use crate::bucket::{BucketUse, OpenBucket};
 use crate::components::{self, Components, Resources};
 use crate::config::{CollectorConfig, LocalBridges, WEB_KEY};
 use crate::error::CollectorError;
 use crate::listeners::{bind_one, web_front};
+use crate::share::{self, Storage};
 use crate::threads::Threads;
+use api::KnownCollectors;
+use api_types::collectors::{Collector, Collectors};
 use basics::{Disk, ErrorClass};
 use http::header::CACHE_CONTROL;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
 use pipeline::WAL_DIR;
-use replication::Follower;
+use replication::{PartsReader, ReadCollector, ReaderResources};
 use service::{Access, Body, BoxFuture, Environment, Listener, ListenerGroup, ResponseBody, Scope, Shutdown, Tasks};
 use sign_in::{SESSION_PATH, SignIn};
 use std::convert::Infallible;
@@ -40,7 +43,7 @@ pub struct PreparedReader {
     listener: Listener,
     web: WebApp,
     bucket: OpenBucket,
-    follower: Arc<Follower>,
+    reader: Arc<Reader>,
     threads: Threads,
     environment: Environment,
 }
@@ -67,19 +70,48 @@ pub(crate) struct ReadOnly {
     pub(crate) timing: Option<HeaderValue>,
 }
 
+/// The reader of the bucket, as the API asks it.
+struct Reader(PartsReader);
+
+impl KnownCollectors for Reader {
+    fn collectors(&self) -> Collectors {
+        let collector = |ReadCollector { name, heard }| Collector {
+            name: name.to_string(),
+            is_self: false,
+            state: heard
+                .as_ref()
+                .map_or("behind", |(_, has_stopped)| if *has_stopped { "stopped" } else { "live" })
+                .to_owned(),
+            stored_until: heard
+                .as_ref()
+                .ok()
+                .filter(|(_, has_stopped)| !has_stopped)
+                .map(|(time, _)| service::json::Time::of(*time)),
+            problem: heard.err(),
+        };
+        Collectors { is_read_only: true, collectors: self.0.collectors().into_iter().map(collector).collect() }
+    }
+}
+
 impl PreparedReader {
     /// The address of the web UI and the API, with the actual port.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
 
-    /// Starts to follow the collectors and to serve requests; this cannot fail. Must be called inside a runtime.
+    /// Starts to read the bucket and to serve requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> BucketReader {
-        let PreparedReader { components, listener, web, bucket, follower, threads, environment } = self;
+        let PreparedReader { components, listener, web, bucket, reader, threads, environment } = self;
         let (listeners, tasks, shutdown) = (ListenerGroup::new(), Tasks::new(), Shutdown::new());
         crate::metrics::show_bucket(&environment.registry, bucket.clone());
         tasks.spawn("bucket probe", bucket.probe_later(shutdown.clone()));
-        follower.run(&tasks, &shutdown);
+        let stop = shutdown.clone();
+        tasks.spawn("bucket reader", async move {
+            tokio::select! {
+                () = reader.0.run() => {}
+                () = stop.requested() => {}
+            }
+        });
         let (sign_in, front) = (web.sign_in.clone(), web_front(&web, &environment));
         let app = ReadOnly { web, refusal: REFUSAL, timing: None };
         listeners.serve("API listener", listener, environment.server.for_page(), front, app);
@@ -124,11 +156,19 @@ impl BucketReader {
         created.map_err(|source| CollectorError::Cache { dir: dir.clone(), source })?;
         let settings = CollectorConfig { forward: Vec::new(), ..config.clone() }.component_settings(dir)?;
         let (mut components, mut workers) = components::open(settings, Resources { disk, clock, budget, salt_seed })?;
-        let follower = follow::connect(&bucket, None, &mut components, &environment);
+        let reader = Arc::new(Reader(PartsReader::new(ReaderResources {
+            bucket: bucket.bucket.clone(),
+            cache: bucket.cache.clone(),
+            tenants: components.logs.ingest.tenants().clone(),
+            records: components.signals().map(|of| of.store.clone()),
+            metrics: components.metrics.history.clone(),
+            missing: components.missing.clone(),
+        })));
+        components.api.configure(|state| state.collectors = Some(reader.clone()));
         let web = WebApp::without_ingestion(&components, config, listener.address(), &environment)?;
-        share::connect(Some(&bucket), &components, &mut workers, &environment);
+        share::connect(Some(Storage::of_bucket(&bucket)), &components, &mut workers, &environment);
         let threads = Threads::start_read_only(workers)?;
-        Ok(PreparedReader { components, listener, web, bucket, follower, threads, environment })
+        Ok(PreparedReader { components, listener, web, bucket, reader, threads, environment })
     }
 
     /// Stops, and returns the names of the tasks that missed the deadline.

@@ -10,6 +10,7 @@
 //! reach a collector that can accept their telemetry.
 
 use basics::{Disk, MIB, ignore_error};
+use clickhouse_writer::Presence;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use pipeline::{LogView, ReplayProgress, TelemetryLog};
@@ -30,6 +31,7 @@ pub(crate) struct Readiness {
     disk: Arc<dyn Disk>,
     data_dir: PathBuf,
     publisher: Option<Publisher>,
+    clickhouse: Option<Presence>,
 }
 
 /// The inputs of the response.
@@ -39,6 +41,7 @@ struct ReadinessFacts {
     /// Free space on the disk of the data directory; `None` when unknown.
     free_bytes: Option<u64>,
     is_bucket_failing: bool,
+    is_clickhouse_behind: bool,
     is_replaying: bool,
     replayed_entries: u64,
     replay_entries: u64,
@@ -47,7 +50,12 @@ struct ReadinessFacts {
 impl Readiness {
     pub(crate) fn new(environment: &Environment, log: Arc<TelemetryLog>) -> Readiness {
         let Environment { health, disk, data_dir, .. } = environment.clone();
-        Readiness { health, log, disk, data_dir, publisher: None }
+        Readiness { health, log, disk, data_dir, publisher: None, clickhouse: None }
+    }
+
+    /// Also reports that new data does not reach ClickHouse.
+    pub(crate) fn with_clickhouse(self, clickhouse: Option<Presence>) -> Readiness {
+        Readiness { clickhouse, ..self }
     }
 
     /// Also reports a bucket that is away.
@@ -66,6 +74,7 @@ impl Readiness {
             waiting,
             free_bytes,
             is_bucket_failing,
+            is_clickhouse_behind: self.clickhouse.as_ref().is_some_and(Presence::is_behind),
             is_replaying,
             replayed_entries,
             replay_entries: entries,
@@ -96,9 +105,13 @@ fn degraded(facts: &ReadinessFacts) -> BTreeMap<String, String> {
     }
     // Not a reason to wait: without the bucket no collector would be ready, and searches would reach none.
     if facts.is_bucket_failing {
-        let reason =
-            "new data is not reaching the bucket, so other collectors do not see it; see the server log for details";
+        let reason = "new data is not reaching the bucket, so it is on this disk only; see the server log for details";
         degraded.insert("bucket".to_owned(), reason.into());
+    }
+    if facts.is_clickhouse_behind {
+        let reason =
+            "new data is not reaching ClickHouse, and waits in the write-ahead log; see the server log for details";
+        degraded.insert("clickhouse".to_owned(), reason.into());
     }
     if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {
         let free_mib = free_bytes / MIB;

@@ -4,9 +4,9 @@
 //! start. A replay that cannot read the log also ends the process, cleanly, through [`Threads::failed`]: otherwise
 //! requests acknowledged in the meantime would wait behind it for ever.
 
-use crate::bucket::share::Sharing;
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
+use crate::share::Sharing;
 use alerts::{RulesRunner, Runners, SavedRulesRunner};
 use maintenance::{Maintenance, Merger};
 use pipeline::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
@@ -76,10 +76,10 @@ impl Threads {
         started.map(|()| threads)
     }
 
-    /// For a read-only process: starts only those that follow shared entries and alerts. [`Threads::stop_parts`] ends them.
+    /// For a read-only process: starts only the thread that follows shared entries. [`Threads::stop_parts`] ends it.
     pub(crate) fn start_read_only(workers: Workers) -> Result<Threads, CollectorError> {
-        let (threads, Runners { files, saved, .. }) = (Threads::none(mpsc::channel(FAILURES_MAX).1), workers.rules);
-        threads.start_rules(files, saved, workers.sharing).inspect_err(|_| threads.end_parts())?;
+        let threads = Threads::none(mpsc::channel(FAILURES_MAX).1);
+        workers.sharing.map_or(Ok(()), |sharing| threads.start_sharing(sharing))?;
         Ok(threads)
     }
 
@@ -125,7 +125,7 @@ impl Threads {
     fn start_sharing(&self, Sharing { entries, leases }: Sharing) -> Result<(), CollectorError> {
         let stop = self.alerts_stop.clone();
         // Without its renewer, a collector would believe for ever that it has a lease, or that another has.
-        writer(&self.parts, "leases", move || leases.run())?;
+        leases.map_or(Ok(()), |leases| writer(&self.parts, "leases", move || leases.run()))?;
         writer(&self.parts, "shared entries", move || entries.run(&stop))
     }
 

@@ -188,7 +188,9 @@ pub(crate) enum DataCommand {
     Sql(SqlArgs),
     /// Print SQL that creates the tables in ClickHouse
     ClickhouseSchema(ClickhouseSchemaArgs),
-    /// Take over a collector's data from the bucket, into an empty data directory or (with --url) a running collector
+    /// Move the stored logs, spans and metrics of a stopped collector into ClickHouse; repeat it to resume
+    MoveToClickhouse(CheckDataArgs),
+    /// Restore a collector's data from the bucket into an empty data directory
     Adopt(AdoptArgs),
     /// Download the parts that exist only in the bucket, so that the data directory works without it
     Fetch(FetchArgs),

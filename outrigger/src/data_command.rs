@@ -1,13 +1,14 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup`, `restore`, `sql`, `clickhouse-schema` and the commands that need the bucket have modules of their own.
+//! `backup`, `restore`, `sql`, `clickhouse-schema`, `move-to-clickhouse` and the commands that need the bucket have modules of their own.
 
 mod archive;
 mod backup;
 mod bucket;
 mod clickhouse_schema;
 mod files;
+mod move_to_clickhouse;
 mod restore;
 mod sql;
 
@@ -15,6 +16,7 @@ pub(crate) use backup::{BackupArgs, backup};
 pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
 pub(crate) use clickhouse_schema::{ClickhouseSchemaArgs, clickhouse_schema};
 pub(crate) use files::refuse_unfinished;
+pub(crate) use move_to_clickhouse::move_to_clickhouse;
 pub(crate) use restore::{RestoreArgs, restore};
 pub(crate) use sql::{SqlArgs, sql};
 
@@ -98,6 +100,9 @@ fn check_dir(dir: &Path) -> Result<(), Failure> {
                 worst = worst.and(verdict(&found));
             }
         }
+    }
+    if collector::uses_clickhouse(&*disk, dir) {
+        crate::print("the telemetry in ClickHouse is not checked\n")?;
     }
     for (file, found) in collector::check_alerting_files(&*disk, dir) {
         match found {

@@ -57,7 +57,6 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
         }
         let deleted = response.deleted;
         total += deleted;
-        note_pending(&response.pending, "has not removed its records yet; all collectors hide them meanwhile");
         match is_whole(&response) {
             true => return crate::print(&format!("{} deleted\n", counted(total, "record"))),
             // Retrying would make no progress.
@@ -79,19 +78,12 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
         json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
     let response: SeriesDeleteResponse = decode(client.post(&body, &args.query).await?)?;
     response.notes.iter().for_each(|note| eprintln!("note: {note}"));
-    note_pending(&response.pending, "has not removed its samples yet; all collectors hide them meanwhile");
     let matched = response.matched;
     if !args.dry_run {
         return crate::print(&format!("{matched} series deleted\n"));
     }
     let examples: String = response.examples.iter().map(|labels| format!("{}\n", json!(labels))).collect();
     crate::print(&format!("{examples}{matched} series matched; nothing was deleted\n"))
-}
-
-fn note_pending(pending: &[String], what: &str) {
-    for name in pending {
-        eprintln!("note: collector {} {what}", name.escape_debug());
-    }
 }
 
 fn is_whole(response: &DeleteResponse) -> bool {

@@ -4,11 +4,11 @@
 //! Nothing is changed, except that a small file is written beside the data and removed again.
 
 mod alerts;
-mod bucket;
 mod machine;
 mod retention;
 mod scrape;
 mod sign_in;
+mod storage;
 mod telemetry;
 
 use crate::command_line::ConfigArgs;
@@ -80,9 +80,8 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     if !alerts.is_empty() {
         worst |= section("rules and alerts", &alerts)?;
     }
-    let bucket = bucket::check(&connection).await;
-    if !bucket.is_empty() {
-        worst |= section("bucket", &bucket)?;
+    if let Some((title, finding)) = storage::check(&connection).await {
+        worst |= section(title, &[finding])?;
     }
     let retention = retention::check(&connection).await;
     if !retention.is_empty() {

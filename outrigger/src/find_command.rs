@@ -113,6 +113,6 @@ fn missing(response: &Names) -> Option<String> {
         NamesCutShort::Memory => "the collector has too little memory to index all of its data".to_owned(),
         NamesCutShort::Damaged => "a part is damaged; run `outrigger data check` for details".to_owned(),
         NamesCutShort::Unreachable => "some data could not be fetched from remote storage; try again".to_owned(),
-        NamesCutShort::Missing => "another collector is unavailable or lagging".to_owned(),
+        NamesCutShort::Missing => "a collector is unavailable or lagging".to_owned(),
     })
 }

@@ -122,6 +122,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Data(DataCommand::Restore(args))) => data_command::restore(&args),
         Some(Command::Data(DataCommand::RebuildIndex(args))) => data_command::rebuild_index(&args),
         Some(Command::Data(DataCommand::ClickhouseSchema(args))) => data_command::clickhouse_schema(&args),
+        Some(Command::Data(DataCommand::MoveToClickhouse(args))) => data_command::move_to_clickhouse(&args),
         Some(Command::Data(DataCommand::Sql(args))) => data_command::sql(&args),
         Some(Command::Data(DataCommand::Adopt(args))) => in_a_runtime(data_command::adopt(args)),
         Some(Command::Data(DataCommand::Fetch(args))) => in_a_runtime(data_command::fetch(args)),

@@ -25,10 +25,16 @@ collector:
   storage: { size: 100Gi }
   config: {}
 
-# Several collectors that share an S3 bucket.
-bucket:
+# Several collectors that store in your ClickHouse. Their volumes hold only the write-ahead log, so 20Gi are enough.
+clickhouse:
   enabled: false
   collectors: 3
+  # A secret that you create, with the keys `url`, `user` and `password`. All its keys are files in /run/clickhouse.
+  existingSecret: outrigger-clickhouse
+
+# An S3 bucket with a copy of the data of one collector.
+bucket:
+  enabled: false
   # A secret that you create, with BUCKET_URL and the variables of AWS.
   existingSecret: outrigger-bucket
 

@@ -1,8 +1,8 @@
-//! Several real collectors on one bucket, which can lie. This file is the harness; the tests are in `bucket/`.
+//! Real collectors and read-only processes on a bucket that can lie. This file is the harness; the tests are in `bucket/`.
 //!
 //! The name of a process is also its access key, so a test can cut the link of one process alone.
 
-use serde_json::Value;
+use crate::calls::eventually;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
@@ -11,7 +11,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 use testkit::DEADLINE;
 use testkit::api_client::search_all;
-use testkit::http_client::{HttpConnection, get};
+use testkit::http_client::get;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::s3::{BUCKET, Lie, LyingBucket, Requests};
 use tests::object_store::{PREFIX, Store};
@@ -23,10 +23,8 @@ mod expiry;
 mod machines;
 mod operations;
 mod owner;
-mod queries;
 mod released;
 mod requests;
-mod rules;
 
 /// Records in each request of [`Fleet::send`] and [`Fleet::load`].
 const RECORDS_PER_REQUEST: u64 = 10;
@@ -158,33 +156,4 @@ impl<S: Store> Fleet<S> {
 #[track_caller]
 fn start(plan: &ProcessPlan) -> OutriggerProcess {
     OutriggerProcess::start_accepting(plan, DEADLINE).unwrap_or_else(|error| panic!("{error}"))
-}
-
-/// Waits until `holds`. A failure says which process was waited for.
-#[track_caller]
-fn eventually(process: &OutriggerProcess, awaited: &str, holds: impl FnMut() -> bool) {
-    testkit::eventually(&format!("the process at {} has {awaited}", process.web), holds);
-}
-
-/// The number of log records that match now.
-#[track_caller]
-fn count(process: &OutriggerProcess, query: &str) -> usize {
-    search_all(process.web, query).unwrap_or_else(|error| panic!("{error}\n{}", process.printed())).records.len()
-}
-
-/// The response to a `GET` of the API, which must succeed.
-#[track_caller]
-fn ask(process: &OutriggerProcess, target: &str) -> Value {
-    let response = get(process.web, target, DEADLINE).unwrap();
-    assert_eq!(response.status, 200, "{target}: {}\n{}", response.text(), process.printed());
-    response.json().unwrap()
-}
-
-/// Sends OTLP as JSON to a path such as `/v1/metrics`, and expects a yes.
-#[track_caller]
-fn send_json(process: &OutriggerProcess, path: &str, request: &Value) {
-    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let headers = [("content-type", "application/json")];
-    let response = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
-    assert_eq!(response.status, 200, "{}\n{}", response.text(), process.printed());
 }

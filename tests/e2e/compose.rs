@@ -45,11 +45,11 @@ fn compose() -> Value {
     compose_with(&[])
 }
 
-/// The same with further arguments, such as a second file.
+/// The same with further arguments, such as a profile.
 fn compose_with(arguments: &[&str]) -> Value {
     require_program("docker-compose");
     let mut command = Command::new("docker-compose");
-    command.current_dir(repository()).env("BUCKET_SECRET_KEY", "a-secret-key");
+    command.current_dir(repository());
     let output = command.args(["--file", "docker-compose.yml"]).args(arguments).arg("config").output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     yaml(&String::from_utf8_lossy(&output.stdout))
@@ -202,37 +202,18 @@ mod suite_compose {
     }
 
     #[test]
-    fn three_collectors_share_a_bucket_and_nothing_else() {
-        let compose = compose_with(&["--file", "docker/three-collectors.yml"]);
-        let (first, store) = (&compose["services"]["collector"], &compose["services"]["bucket"]);
-        let command = texts(&first["command"]);
-        check_arguments(&command);
-        let ["collector", "--bucket", url] = command[..] else { panic!("{command:?}") };
-        let (bucket, _) = url.strip_prefix("s3://").unwrap().split_once('/').unwrap();
-        let port = first["environment"]["AWS_ENDPOINT_URL"].as_str().unwrap().strip_prefix("http://bucket:").unwrap();
-        let script = texts(&store["entrypoint"])[2];
-        assert!(script.contains(&format!("/data/{bucket} ")) && script.ends_with(&format!(":{port}")), "{script}");
-        assert_eq!(first["environment"]["AWS_ACCESS_KEY_ID"], store["environment"]["MINIO_ROOT_USER"]);
-        assert_eq!(first["environment"]["AWS_SECRET_ACCESS_KEY"], store["environment"]["MINIO_ROOT_PASSWORD"]);
-        assert!(store["ports"].is_null(), "only the collectors reach the store");
-
-        let mut listens = BTreeSet::new();
-        listening(&yaml(&config_of(first)), &mut listens);
-        let mut taken = BTreeSet::new();
-        for name in ["collector", "collector-2", "collector-3"] {
-            let service = &compose["services"][name];
-            for key in ["image", "command", "environment"] {
-                assert_eq!(service[key], first[key], "{name}: {key}");
-            }
-            assert_eq!(mounts_of(service), mounts_of(first), "{name}");
-            let ports = texts(&service["ports"]).into_iter().map(|port| port.trim_end_matches("/tcp").rsplit_once(':'));
-            let (outside, inside): (Vec<&str>, Vec<&str>) = ports.flatten().unzip();
-            assert_eq!(inside.iter().map(|port| port.parse().unwrap()).collect::<BTreeSet<u16>>(), listens, "{name}");
-            let volume = texts(&service["volumes"]).into_iter().find(|volume| !volume.starts_with('/')).unwrap();
-            for own in outside.into_iter().chain([service["hostname"].as_str().unwrap(), volume]) {
-                assert!(taken.insert(own), "{name} shares {own}");
-            }
-        }
+    fn the_collector_finds_clickhouse_where_the_first_lines_say() {
+        let compose = compose_with(&["--profile", "clickhouse"]);
+        let (collector, server) = (&compose["services"]["collector"], &compose["services"]["clickhouse"]);
+        assert!(file("docker-compose.yml").contains(
+            "COMPOSE_PROFILES=clickhouse CLICKHOUSE_URL=http://clickhouse:8123
+"
+        ));
+        assert!(server["image"].as_str().unwrap().starts_with("clickhouse/clickhouse-server:26."), "{server}");
+        assert!(server["ports"].is_null(), "it has no password");
+        assert_eq!(collector["environment"]["CLICKHOUSE_URL"], "");
+        assert!(collector["environment"]["NO_PROXY"].as_str().unwrap().contains(",clickhouse,"));
+        assert_eq!(yaml(&config_of(collector))["collector"]["clickhouse"]["url"], "${env:CLICKHOUSE_URL:-}");
     }
 
     /// The arguments of the container are tried on the server that the tests have.
@@ -356,7 +337,7 @@ mod suite_compose {
     /// A mount of one file keeps the old file when an editor replaces it, and with it a revoked token.
     #[test]
     fn the_token_file_is_in_a_mounted_folder() {
-        let compose = compose_with(&["--file", "docker/three-collectors.yml"]);
+        let compose = compose();
         for service in compose["services"].as_object().unwrap().values().filter(|it| it["image"] == "outrigger") {
             let config = yaml(&config_of(service));
             let (folder, _) = config["security"]["token_file"].as_str().unwrap().rsplit_once('/').unwrap();
@@ -366,11 +347,10 @@ mod suite_compose {
 
     #[test]
     fn every_container_has_limits_and_our_image_is_never_pulled() {
-        let all = compose_with(&["--file", "docker/three-collectors.yml", "--profile", "kafka"]);
+        let all = compose_with(&["--profile", "clickhouse", "--profile", "kafka"]);
         for (name, service) in all["services"].as_object().unwrap() {
             assert!(!service["mem_limit"].is_null() && service["logging"]["options"]["max-size"].is_string(), "{name}");
         }
-        // Compose 1 forgets `pull_policy` when it merges files.
         for (name, service) in compose()["services"].as_object().unwrap() {
             assert_eq!(service["pull_policy"] == "never", service["image"] == "outrigger", "{name}");
         }

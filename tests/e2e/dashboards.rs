@@ -470,14 +470,13 @@ mod suite_prometheus {
     }
 
     #[test]
-    fn the_alerts_about_the_bucket_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
+    fn the_alerts_about_the_bucket_and_clickhouse_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
         require_program("promtool");
         let series = [
             ("publish_lag_seconds", "", "0+60x70", "2x70"),
             ("unpublished_bytes", "kind=\"parts\"", "900x70", "9000-10x70"),
-            ("other_collectors", "state=\"silent\"", "1x70", "0x67 1x2"),
-            ("other_collectors", "state=\"incomplete\"", "1x70", "0x40 1x29"),
-            ("other_collectors", "state=\"stopped\"", "0x70", "1x70"),
+            ("missing_collectors", "", "1x70", "0x67 1x2"),
+            ("clickhouse_lag_seconds", "signal=\"logs\"", "0+60x70", "1x70"),
             ("bucket_requests_total", "operation=\"write\"", "0+100x70", "0+100x70"),
             ("bucket_failures_total", "operation=\"write\"", "0+50x70", "0+1x70"),
         ];
@@ -490,7 +489,7 @@ mod suite_prometheus {
             "PublishingStuck",
             "PartsUnpublished",
             "CollectorMissing",
-            "CollectorIncomplete",
+            "ClickHouseWriterStuck",
             "BucketRequestsFail",
         ]
         .map(|name| json!({ "labels": format!("{{alertname=\"Outrigger{name}\",instance=\"ill\"}}"), "value": 1 }));

@@ -1,6 +1,9 @@
 //! Findings on applications and faults that others made (tests/real-input/incidents).
 
+use crate::endings::start_ready;
+use crate::tokens::{new_token, write_tokens};
 use std::process::Command;
+use testkit::outrigger_process::ProcessPlan;
 use tests::environment::repository;
 
 /// Runs a script, and returns what it has printed.
@@ -13,23 +16,25 @@ fn run(script: &str, prepare: impl FnOnce(&mut Command) -> &mut Command) -> Stri
     printed
 }
 
+/// Replays the labelled incidents into a process of this plan, with more options of replay.py. Returns what that has printed.
+pub(crate) fn replay_incidents(plan: ProcessPlan, options: &[&str]) -> String {
+    let (token, token_file) =
+        (new_token("replay", "ingest,query", &["default", "*"]), plan.work_dir.join("tokens.yaml"));
+    write_tokens(&token_file, &[&token]);
+    let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", token_file.display());
+    let process = start_ready(&ProcessPlan { more_yaml, ..plan });
+    let data = std::env::var("OUTRIGGER_LABELLED_INCIDENTS").expect("`cargo xtask test` names the data");
+    let args = [data, format!("http://{}", process.otlp_http), format!("http://{}", process.web)];
+    run("replay.py", |command| command.args(args).args(options).env("OUTRIGGER_TOKEN", &token.secret))
+}
+
 mod suite_incidents {
-    use super::run;
-    use crate::endings::start_ready;
-    use crate::tokens::{new_token, write_tokens};
-    use testkit::outrigger_process::ProcessPlan;
+    use super::*;
 
     #[test]
     fn the_injected_service_is_named_and_healthy_time_is_calm() {
         let dir = tempfile::tempdir().unwrap();
-        let (token, token_file) =
-            (new_token("replay", "ingest,query", &["default", "*"]), dir.path().join("tokens.yaml"));
-        write_tokens(&token_file, &[&token]);
-        let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", token_file.display());
-        let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
-        let data = std::env::var("OUTRIGGER_LABELLED_INCIDENTS").expect("`cargo xtask test incidents` names the data");
-        let args = [data, format!("http://{}", process.otlp_http), format!("http://{}", process.web)];
-        let printed = run("replay.py", |command| command.args(args).env("OUTRIGGER_TOKEN", &token.secret));
+        let printed = replay_incidents(ProcessPlan::in_dir(dir.path()), &[]);
         let totals: serde_json::Value = serde_json::from_str(printed.lines().last().unwrap()).unwrap();
         let percent = |part: &str, all: &str| 100.0 * totals[part].as_f64().unwrap() / totals[all].as_f64().unwrap();
         assert!(percent("first", "cases") >= 85.0 && percent("among_three", "cases") >= 90.0, "{totals}");

@@ -59,6 +59,7 @@ fn check_configuration(name: &str, text: &str) {
     fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
     let mut check = Command::new(binary_path());
     check.env("QUEUE_BACKEND_URL", "amqp://rabbitmq").env("POD_IP", "192.0.2.7");
+    check.env("CLICKHOUSE_URL", "http://clickhouse:8123").env("CLICKHOUSE_USER", "outrigger");
     let checked = check.args(["check", "--config"]).arg(&path).output().unwrap();
     assert!(checked.status.success(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
 }
@@ -113,8 +114,9 @@ mod suite_kubernetes {
             (&claim["storageClassName"], json!("fast")),
             (&pod["containers"][0]["image"], json!("registry.example/outrigger:1.2.3")),
             (&pod["containers"][0]["resources"]["limits"]["memory"], json!("16Gi")),
-            (&pod["containers"][0]["env"][2]["name"], json!("AWS_REGION")),
-            (&pod["containers"][0]["envFrom"][0]["secretRef"]["name"], json!("our-bucket")),
+            (&pod["containers"][0]["env"][3]["name"], json!("AWS_REGION")),
+            (&pod["containers"][0]["env"][0]["valueFrom"]["secretKeyRef"]["name"], json!("our-clickhouse")),
+            (&pod["volumes"][2]["secret"]["secretName"], json!("our-clickhouse")),
             (&pod["volumes"][1]["secret"]["secretName"], json!("our-tokens")),
             (&pod["nodeSelector"], json!({ "disk": "ssd" })),
             (&cache["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"], json!("cache-data")),
@@ -189,7 +191,8 @@ mod suite_kubernetes {
             ("queue.backend.url=kafka://kafka,queue.backend.existingSecret=broker", "set only one"),
             ("queue.backend.url=kafka://kafka,queue.config.queue.backend.spool=true,queue.replicas=2", "spool"),
             ("collector.storage.size=100GB", "size"),
-            ("bucket.collectors=0", "collectors"),
+            ("clickhouse.collectors=0", "collectors"),
+            ("clickhouse.enabled=true,bucket.enabled=true", "only one of bucket and clickhouse"),
             ("cache.replicas=2", "needs cache.config.cache.backend"),
             ("cache.config.cache.durable_databases={1}", "set cache.storage.size"),
         ] {
@@ -262,7 +265,7 @@ mod suite_kubernetes {
 
     /// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
     #[test]
-    fn collectors_with_a_bucket_get_it_from_the_secret_that_the_readme_creates() {
+    fn a_collector_with_a_bucket_gets_it_from_the_secret_that_the_readme_creates() {
         let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
         let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
         let (arguments, variable) = (texts(&container["args"]), &container["env"][0]);

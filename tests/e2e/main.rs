@@ -13,6 +13,7 @@ mod endings;
 mod backup;
 mod bucket;
 mod cache;
+mod calls;
 mod compose;
 mod connections;
 mod containers;

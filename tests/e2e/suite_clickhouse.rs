@@ -1,5 +1,6 @@
-//! Logs and spans in real ClickHouse servers: the same results as the embedded store, and nothing lost or doubled in outages.
+//! Collectors on real ClickHouse servers: the same results as the embedded store, and nothing lost or doubled in outages.
 
+mod collectors;
 mod contract;
 #[path = "../../collector/query/executor/src/tests/language_page/examples.rs"]
 mod examples;
@@ -7,17 +8,65 @@ mod faults;
 #[path = "../../collector/query/executor/src/tests/fixture.rs"]
 #[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
 mod fixture;
+mod moving;
 mod operation;
+mod promql_scripts;
+mod rules;
 mod same_results;
 
+use crate::calls::ask;
 use crate::demo::run;
+use crate::endings::start_ready;
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::Path;
 use testkit::DEADLINE;
 use testkit::clickhouse::{CLUSTER, ClickHouse};
 use testkit::http_client::get;
-use testkit::outrigger_process::ProcessPlan;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+
+/// ClickHouse, and the directories of its collectors.
+struct Fleet {
+    clickhouse: ClickHouse,
+    dir: tempfile::TempDir,
+}
+
+impl Fleet {
+    fn of_one_server() -> Fleet {
+        let dir = tempfile::tempdir().unwrap();
+        Fleet { clickhouse: ClickHouse::start(dir.path(), 1).unwrap(), dir }
+    }
+
+    fn of_three_shards() -> Fleet {
+        let dir = tempfile::tempdir().unwrap();
+        Fleet { clickhouse: three_shards(dir.path()), dir }
+    }
+
+    /// The first letter of the name chooses the server.
+    fn plan(&self, name: &str) -> ProcessPlan {
+        let nodes = &self.clickhouse.nodes;
+        plan_of(self.dir.path(), name, nodes[usize::from(name.as_bytes()[0] - b'a') % nodes.len()].http)
+    }
+
+    /// Starts a collector, or starts it again on its old disk.
+    #[track_caller]
+    fn start(&self, name: &str) -> OutriggerProcess {
+        start_ready(&self.plan(name))
+    }
+
+    /// Starts the servers that are not running.
+    fn revive(&mut self) {
+        self.clickhouse.nodes.iter_mut().for_each(|node| node.run().unwrap());
+    }
+}
+
+/// What the other collectors call this one.
+fn name_of(process: &OutriggerProcess) -> String {
+    testkit::eventually("the collector lists itself", || {
+        let listed = ask(process, "/api/v1/collectors")["collectors"].take();
+        Some(listed.as_array()?.iter().find(|one| one["is_self"] == true)?["name"].as_str()?.to_owned())
+    })
+}
 
 /// Starts three shards, and gives them the tables that the command prints.
 fn three_shards(dir: &Path) -> ClickHouse {

@@ -143,17 +143,20 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "clickhouse",
-        summary: "logs and spans in ClickHouse: equal results on three shards, kills and cuts, and errors at the start",
+        summary: "collectors on ClickHouse: equal results on three shards, kills and cuts, shared alerts, deletes, and a move",
         folders: &[
             "collector/storage/clickhouse-store/",
             "collector/ingest/clickhouse-writer/",
             "collector/query/executor/src/scan",
             "collector/query/filter/",
             "collector/src/clickhouse",
+            "collector/src/share",
+            "collector/storage/metric-store/src/external",
+            "collector/alerting/alerts/src/runner/lea",
             "tests/e2e/suite_clickhouse",
             "tests/real-input/clickhouse/",
         ],
-        needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE],
+        needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE, Need::Data(PROMQL_SCRIPTS), Need::Data(LABELLED_INCIDENTS)],
         // Servers that start together keep each other from answering in time.
         steps: &[Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite)],
     },
@@ -306,14 +309,14 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "bucket",
-        summary: "collectors that share a simulated S3 bucket",
+        summary: "a collector and a read-only process on a simulated S3 bucket",
         folders: &[
             "collector/scale-out/bucket/",
             "collector/scale-out/replication/",
             "collector/src/bucket",
             "base/testkit/src/s3",
         ],
-        needs: &[FAKETIME],
+        needs: &[],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {

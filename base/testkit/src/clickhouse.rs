@@ -79,7 +79,8 @@ impl ClickHouseNode {
 
     /// The id of its process, while it runs.
     pub fn id(&self) -> Option<u32> {
-        self.running.as_ref().map(Child::id)
+        let script = self.running.as_ref()?.id();
+        fs::read_to_string(format!("/proc/{script}/task/{script}/children")).ok()?.trim().parse().ok()
     }
 
     /// Runs a statement, and returns its result as tab-separated text.
@@ -93,7 +94,7 @@ impl ClickHouseNode {
     pub fn run(&mut self) -> io::Result<()> {
         let begun = Instant::now();
         loop {
-            // This build sometimes aborts by itself.
+            // It ends at once while its predecessor still has the ports.
             if self.running.as_mut().map_or(Ok(true), |running| running.try_wait().map(|ended| ended.is_some()))? {
                 self.running = Some(self.spawn()?);
             }
@@ -115,6 +116,11 @@ impl ClickHouseNode {
         let Some(mut running) = self.running.take() else { return };
         basics::ignore_error(running.kill(), "it has ended already");
         basics::ignore_error(running.wait(), "it has been waited for already");
+        // The server is a child of that process, and ends a moment later.
+        let begun = Instant::now();
+        while std::net::TcpStream::connect(self.http).is_ok() && begun.elapsed() < DEADLINE {
+            thread::sleep(Duration::from_millis(5));
+        }
     }
 
     fn spawn(&self) -> io::Result<Child> {

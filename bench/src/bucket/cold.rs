@@ -7,11 +7,10 @@ use super::{Load, Run, sealing_soon, start, wait_count, wait_sealed, wait_until}
 use crate::day::{CONNECTIONS, SPAN, range_of};
 use crate::figures::{median, millis, p50, p95};
 use crate::fleet::user_name;
-use crate::load::{OverHttp, Target, closed_loop};
+use crate::load::{OverHttp, Patient, closed_loop};
 use crate::logs::{NEWEST, Needle, RangeClient, needles};
 use crate::process::{FilesOf, metric_of};
 use basics::Timestamp;
-use bytes::Bytes;
 use model::TimeRange;
 use std::io;
 use std::time::Duration;
@@ -26,9 +25,6 @@ const QUERIES: usize = 10;
 const REPEATS: usize = 9;
 /// Parts up to this size hold the process's own log records.
 const OWN_PART_BYTES_MAX: u64 = 64 << 10;
-
-/// A sender that repeats a refused request.
-struct Patient(OverHttp);
 
 /// What one query took.
 struct Timed {
@@ -74,8 +70,7 @@ pub(super) fn measure(run: &mut Run<'_>, load: &Load) -> io::Result<()> {
     Ok(())
 }
 
-/// Starts a collector whose records are all in parts, and those in the bucket. It gets the bucket afterwards, so that
-/// readers have no log objects to catch up with.
+/// Starts a collector whose records are all in parts, and those in the bucket. It gets the bucket afterwards.
 fn store(run: &mut Run<'_>, load: &Load) -> io::Result<OutriggerProcess> {
     let plan = run.member("cold", "a", "")?;
     let mut without_bucket = plan.clone();
@@ -113,7 +108,10 @@ fn time(run: &Run<'_>, owner: &OutriggerProcess, range: TimeRange, needle: &Need
     let mut plan = run.member("cold", "reader", "")?;
     plan.wrapper.extend(["sh", "-c", "exec \"$0\" --read-only \"$@\""].map(str::to_owned));
     let reader = OutriggerProcess::start(&plan).map_err(io::Error::other)?;
-    super::wait_following(&reader, 1)?;
+    wait_until("the reader has found the collector", Duration::from_millis(20), || {
+        let listed = testkit::http_client::get(reader.web, "/api/v1/collectors", testkit::DEADLINE);
+        Ok(listed.is_ok_and(|response| response.text().contains("live")))
+    })?;
     wait_until("the reader answers", Duration::from_millis(20), || {
         Ok(RangeClient::connect(reader.web, TimeRange { start: Timestamp(1), end: Timestamp(2) })?
             .search("", 1)
@@ -134,10 +132,4 @@ fn time(run: &Run<'_>, owner: &OutriggerProcess, range: TimeRange, needle: &Need
     drop(reader);
     std::fs::remove_dir_all(&plan.data_dir)?;
     Ok(Timed { first, fetched_bytes, again: p50(&again).div_duration_f64(p50(&at_owner)) })
-}
-
-impl Target for Patient {
-    fn send(&mut self, body: &Bytes) -> io::Result<()> {
-        self.0.send_until_taken(body)
-    }
 }

@@ -4,22 +4,18 @@ use clap::{Parser, ValueEnum, value_parser};
 use std::path::PathBuf;
 
 const RECORDS_DEFAULT: u64 = 1_200_000;
-/// Two collectors and the store keep up with this on two cores.
+/// A collector and the store keep up with this on two cores.
 const RATE_DEFAULT: u64 = 80_000;
 
 /// What can be measured alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Figure {
-    /// Processor time of two collectors over that of one.
+    /// Processor time of a collector with a bucket over that of one without.
     Cpu,
     /// Queries of parts that are only in the bucket.
     Cold,
-    /// The time until another collector finds a record.
-    Seen,
     /// The time of an acknowledgement that waits for the bucket.
     Wait,
-    /// The time until the others have taken over from a killed collector.
-    Failover,
 }
 
 /// The settings of a run.

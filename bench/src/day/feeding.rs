@@ -33,7 +33,7 @@ const WAKING: Duration = Duration::from_secs(3);
 const REST_SHARE: u64 = 1_000;
 
 /// What sending took.
-pub(super) struct Fed {
+pub(crate) struct Fed {
     pub(super) took: Duration,
     pub(super) cpu_before: Duration,
     /// Processor time of the collector while it was sent to.
@@ -44,7 +44,7 @@ pub(super) struct Fed {
 }
 
 /// Sends all batches in the order of their numbers, and fails when not all records can be searched afterwards.
-pub(super) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fed> {
+pub(crate) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fed> {
     let next = AtomicU64::new(0);
     let cpu_before = cpu_of(process.id())?;
     let begun = Instant::now();

@@ -40,7 +40,6 @@ fn every_operation_needs_the_scope_of_its_data() {
             _ if is_under(&["/api/v1/queues"]) => Access::Needs(Scope::Queue),
             // These delete records, or show data of all tenants.
             "/api/v1/logs/delete" | "/api/v1/spans/delete" | "/api/v1/backup" => Access::Needs(Scope::Admin),
-            "/api/v1/collectors/adopt" => Access::Needs(Scope::Admin),
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
             _ if is_under(&["/api/v1/forward", "/api/v1/alerts/"]) => Access::Needs(Scope::Admin),
             _ if is_under(&["/api/v1/silences/", "/api/v1/rules/saved/", "/api/v1/findings/close"]) => {

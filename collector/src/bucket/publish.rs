@@ -2,10 +2,9 @@
 
 use super::OpenBucket;
 use crate::components::Components;
-use crate::config::{BucketConfig, CollectorConfig};
+use crate::config::BucketConfig;
 use crate::error::CollectorError;
 use basics::Disk;
-use replication::format::Retention;
 use replication::{Adoption, Folder, PublishError, PublishedData, Publisher, PublisherSettings};
 use service::Environment;
 use std::path::Path;
@@ -30,8 +29,7 @@ pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Res
         return Ok(folder);
     }
     let (bucket, clock) = (&open.bucket, &**clock);
-    let adoption =
-        Adoption { bucket, folder: &folder, disk, dir, clock, adopter: None, retention: None, is_forced: false };
+    let adoption = Adoption { bucket, folder: &folder, disk, dir, clock, is_forced: false };
     match adoption.run().await {
         Ok(adopted) => super::adopt::log_adoption(&folder, &adopted),
         Err(PublishError::Unknown { .. }) => {}
@@ -45,13 +43,11 @@ pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Res
 pub(crate) async fn connect(
     open: &OpenBucket,
     folder: &Folder,
-    settings: PublisherSettings,
     components: &mut Components,
     environment: &Environment,
 ) -> Result<(), CollectorError> {
-    components.metrics.fleet.label_totals(folder.name());
     let data = published_data(components, environment);
-    let publisher = Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings)?;
+    let publisher = Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings_of(&open.config))?;
     publisher.check().await?;
     components.publisher = Some(publisher);
     Ok(())
@@ -62,32 +58,13 @@ pub(crate) fn start_without_bucket(components: &Components, environment: &Enviro
     Ok(replication::note_start_without_bucket(&published_data(components, environment))?)
 }
 
-/// How the process's own collector publishes.
-pub(crate) fn settings_of(config: &BucketConfig, retention: [Retention; 3]) -> PublisherSettings {
+fn settings_of(config: &BucketConfig) -> PublisherSettings {
     PublisherSettings {
         senders_wait: config.wait,
         log_interval: config.log_interval.0,
         delete_after: config.delete_after.0,
         local_bytes_max: config.local_size.map(|size| size.0),
-        adopter: None,
-        retention,
     }
-}
-
-/// How long the stores of a configuration keep their data.
-pub(crate) fn retention_of(config: &CollectorConfig) -> [Retention; 3] {
-    let CollectorConfig { logs, traces, metrics, .. } = config;
-    let mut rules = config.retention_rules().into_iter().map(|(_, _, rules)| rules);
-    [
-        (logs.retention, logs.retention_bytes),
-        (traces.retention, traces.retention_bytes),
-        (metrics.retention, metrics.retention_bytes),
-    ]
-    .map(|(usual, size)| Retention {
-        usual: usual.0,
-        longest: rules.next().iter().flatten().map(|rule| rule.retention.0).fold(usual.0, Ord::max),
-        bytes_max: size.map_or(u64::MAX, |size| size.0),
-    })
 }
 
 fn published_data(components: &Components, environment: &Environment) -> PublishedData {

@@ -6,9 +6,9 @@
 
 use crate::components::check_log_covers;
 use crate::error::CollectorError;
-use basics::{Clock, Disk, TenantId};
+use basics::{Clock, Disk};
 use engine::retention::{RetentionRules, RetentionSettings};
-use live_series::{FamilyView, LiveSeries, LiveSeriesSettings, PeerFamilies};
+use live_series::{LiveSeries, LiveSeriesSettings};
 use maintenance::{MaintainedMetrics, Sealing, StorePlan};
 use metric_store::{MetricStore, MetricStoreSettings};
 use pipeline::{Ingest, Telemetry};
@@ -36,18 +36,6 @@ pub(crate) struct MetricsSettings<'a> {
     pub(crate) salt_seed: u64,
 }
 
-/// The metadata of metrics in the replicas of a store.
-#[derive(Debug)]
-struct DescribedByPeers(Arc<MetricStore>);
-
-impl PeerFamilies for DescribedByPeers {
-    fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
-        let all = self.0.descriptions_of_peers(tenant);
-        let wanted = all.iter().flat_map(|of_peer| of_peer.iter()).filter(|metric| is_wanted(&metric.name));
-        wanted.map(|metric| FamilyView::new(&metric.name, &metric.kind, &metric.unit, &metric.help)).collect()
-    }
-}
-
 /// Opens the history and restores the newest values. Admission shares log, ledger and quotas with `admission`.
 pub(crate) fn open(
     settings: &MetricsSettings<'_>,
@@ -62,7 +50,6 @@ pub(crate) fn open(
     if let Some(newest) = history.read_newest()? {
         fleet.restore(&newest).map_err(CollectorError::NewestMetrics)?;
     }
-    fleet.include_families(Box::new(DescribedByPeers(history.clone())));
     check_log_covers(admission.log(), Telemetry::Metrics, history.sealed())?;
     history.lifecycle().retain_by(settings.rules.clone());
     let ingest = admission.sibling(Telemetry::Metrics, settings.rules.clone());

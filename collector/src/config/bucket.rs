@@ -1,4 +1,4 @@
-//! The section `collector.bucket`: the object store that collectors share.
+//! The section `collector.bucket`: the object store that keeps a copy of the data.
 
 use basics::GIB;
 use bucket::{BucketError, BucketSettings, BucketUrl};
@@ -13,8 +13,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BucketConfig {
-    /// The bucket, and a prefix within it: `s3://BUCKET/PREFIX`. Collectors with the same URL can query each other's
-    /// data.
+    /// The bucket, and a prefix within it: `s3://BUCKET/PREFIX`.
     #[schemars(length(min = 1))]
     pub url: String,
     /// The address of a store other than AWS, such as `http://minio:9000`. Defaults to `AWS_ENDPOINT_URL`.
@@ -33,8 +32,7 @@ pub struct BucketConfig {
     /// If true, a request is acknowledged only when it is in the bucket, so it survives the loss of this machine's disk.
     #[serde(default)]
     pub wait: bool,
-    /// How often new data is written to the bucket. Shorter intervals show it sooner on other collectors, and cost more
-    /// requests.
+    /// How often new data is written to the bucket. Shorter intervals lose less with the disk, and cost more requests.
     #[serde(default = "default_log_interval")]
     #[schemars(extend("x-least" = "10ms", "x-most" = "5s"))]
     pub log_interval: ConfigDuration,

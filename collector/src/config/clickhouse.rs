@@ -3,22 +3,22 @@
 use basics::GIB;
 use clickhouse_store::{ClientSettings, is_identifier};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use service::config::{Check, ConfigSize};
 use std::path::PathBuf;
 
-/// A ClickHouse server or cluster that stores the logs and spans of all collectors. This is a preview: metrics, rules and
-/// alerts still belong to each collector.
+/// A ClickHouse server or cluster that stores the logs, spans and metrics of all collectors, and their shared state.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClickHouseConfig {
-    /// The address of its HTTP interface, such as `http://clickhouse:8123`. In a cluster, any server or a load balancer.
-    #[schemars(length(min = 1))]
+    /// The address of its HTTP interface, such as `http://clickhouse:8123`. In a cluster, any server or a load balancer. An empty address
+    /// selects the embedded store.
     pub url: String,
     /// The database of the tables.
     #[serde(default = "default_database")]
     pub database: String,
-    /// The user. It needs SELECT and INSERT on the database, and CREATE if the tables do not exist yet.
+    /// The user. It needs SELECT and INSERT on the database, and CREATE if the tables do not exist yet. The guide to ClickHouse lists all
+    /// grants.
     #[serde(default = "default_user")]
     pub user: String,
     /// A file that contains the user's password.
@@ -31,6 +31,11 @@ pub struct ClickHouseConfig {
     #[serde(default = "default_query_memory")]
     #[schemars(extend("x-least" = "64MiB"))]
     pub query_memory: ConfigSize,
+}
+
+/// Lets an environment variable decide whether ClickHouse is used.
+pub(super) fn unless_empty<'de, D: Deserializer<'de>>(input: D) -> Result<Option<ClickHouseConfig>, D::Error> {
+    Ok(Option::<ClickHouseConfig>::deserialize(input)?.filter(|config| !config.url.is_empty()))
 }
 
 fn default_database() -> String {

@@ -6,6 +6,7 @@ fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
         waiting: waiting.iter().map(|(part, reason)| ((*part).to_owned(), (*reason).to_owned())).collect(),
         free_bytes: Some(basics::GIB),
         is_bucket_failing: false,
+        is_clickhouse_behind: false,
         is_replaying: true,
         replayed_entries: 40,
         replay_entries: 100,

@@ -57,6 +57,9 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     for snapshot in &snapshots {
         entries.extend(snapshot.entries().map_err(|error| cannot(&args.to, &error))?);
     }
+    if collector::uses_clickhouse(&OsDisk, &data_dir) {
+        eprintln!("warning: the backup lacks the telemetry in ClickHouse; back that up with the tools of ClickHouse");
+    }
     let contents = files::describe(&entries);
     if is_archive {
         let write =

@@ -3,16 +3,12 @@
 use super::{check_dir, data_dir};
 use crate::command_line::ConfigArgs;
 use crate::config;
-use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
 use crate::plural::counted;
-use api_types::collectors::Adoption;
 use basics::{Disk, OsDisk};
 use clap::Args;
 use collector::{Adopted, BucketConfig, CollectorError, Fetched};
-use serde_json::json;
 use service::DataLock;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,20 +18,17 @@ use std::sync::Arc;
 pub(crate) struct AdoptArgs {
     /// The collector's name in the bucket
     name: String,
-    /// Adopt the collector even if it is still running, the retention here is shorter, or some of its data is
-    /// unpublished or unreadable
+    /// Adopt the collector even if it is still running, or some of its data is unpublished or unreadable
     #[arg(long)]
     force: bool,
     /// Empty data directory to restore into [default: `data_dir` in the configuration]
-    #[arg(long, value_name = "DIR", conflicts_with = "url")]
+    #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     /// URL of the bucket, as s3://BUCKET/PREFIX [default: `collector.bucket.url` in the configuration]
-    #[arg(long, value_name = "URL", conflicts_with = "url")]
+    #[arg(long, value_name = "URL")]
     bucket: Option<String>,
     #[command(flatten)]
     config: ConfigArgs,
-    #[command(flatten)]
-    connection: ConnectionArgs,
 }
 
 /// The data directory to complete.
@@ -50,23 +43,9 @@ pub(crate) struct FetchArgs {
     config: ConfigArgs,
 }
 
-/// Restores a collector into a data directory, or has a running collector host it.
+/// Restores a collector into a data directory.
 pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
     let name = &args.name;
-    // Only an explicit `--url` calls a running collector; the variable may be meant for other calls.
-    if args.connection.url.is_some() {
-        let connection = args.connection.resolve();
-        let client = ApiClient::of(&connection, "/api/v1/collectors/adopt")?;
-        let response = client.post(&json!({ "name": name, "force": args.force }), "").await?;
-        let Adoption { parts, requests, lost_since, lost_objects } = decode(response)?;
-        let url = &connection.url;
-        warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
-        return crate::print(&format!(
-            "{url} has adopted {name}: {}, and {} not yet in parts\n",
-            counted(parts, "part"),
-            counted(requests, "request")
-        ));
-    }
     let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
     let dir = match args.data_dir {
         Some(dir) => dir,

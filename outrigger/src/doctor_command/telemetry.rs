@@ -73,8 +73,13 @@ async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
     if cut_short.reason() == Some(MISSING) {
         found.push(Finding::warn(
             "the senders of an unavailable collector could not be checked",
-            "start it, or adopt it",
+            "start it, or check its log",
         ));
+    } else if cut_short.reason() == Some("unreachable") {
+        return vec![Finding::fail(
+            "stored telemetry cannot be read from ClickHouse or the bucket",
+            "see the collector's log for the cause",
+        )];
     } else if cut_short.reason().is_some() {
         found.push(Finding::warn("not all senders could be checked", "use a shorter --since"));
     }

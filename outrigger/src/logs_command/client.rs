@@ -95,7 +95,7 @@ impl ApiClient {
     pub(crate) fn of(connection: &Connection, path: &str) -> Result<ApiClient, Failure> {
         // Advice about a missing token names the scope that this path needs.
         let kind = match path.rsplit('/').next() {
-            Some("adopt" | "backup" | "delete") => &ServiceKind { scopes: "admin", ..COLLECTOR },
+            Some("backup" | "delete") => &ServiceKind { scopes: "admin", ..COLLECTOR },
             Some("add" | "end") => &ServiceKind { scopes: "alerts", ..COLLECTOR },
             Some("marks") => &ServiceKind { scopes: "ingest", ..COLLECTOR },
             _ => &COLLECTOR,

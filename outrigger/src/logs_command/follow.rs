@@ -160,7 +160,7 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
     let advice = match reason {
         "replaying" => "the collector is still replaying its write-ahead log after a restart; try again in a moment",
         "deadline" | "memory" => "the query is too broad; narrow the time range or add filters",
-        "missing" => "another collector is unavailable or lagging",
+        "missing" => "a collector is unavailable or lagging",
         "unreachable" => "some data could not be fetched from remote storage; try again",
         "revoked" => "the token is no longer authorised for this request",
         "damaged" => {

@@ -7,6 +7,9 @@ collector:
     grpc: { listen: "0.0.0.0:4317" }
     http: { listen: "0.0.0.0:4318" }
   http: { listen: "0.0.0.0:7070" }
+  {{- if .Values.clickhouse.enabled }}
+  clickhouse: { url: "${env:CLICKHOUSE_URL}", user: "${env:CLICKHOUSE_USER}", password_file: /run/clickhouse/password }
+  {{- end }}
   {{- if or .Values.cache.enabled .Values.queue.enabled }}
   # What the pages Caches and Queues show.
   bridges:

@@ -15,6 +15,11 @@
 {{- if and $queue.enabled (or $queue.backend.url $queue.backend.existingSecret (dig "config" "queue" "backend" "url" "" $queue)) }}true{{ end }}
 {{- end }}
 
+{{/* Not empty for a collector that stores in ClickHouse. */}}
+{{- define "outrigger.isOnClickHouse" -}}
+{{- if and .root.Values.clickhouse.enabled (eq .name "collector") }}true{{ end }}
+{{- end }}
+
 {{/* The number of queue-bridges. */}}
 {{- define "outrigger.queueReplicas" -}}
 {{ .Values.queue.replicas | default (include "outrigger.isQueueStateless" . | empty | ternary 1 2) }}
@@ -83,6 +88,11 @@ env:
   {{- if $isInBucket }}
   - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: {{ $bucket.existingSecret }}, key: BUCKET_URL } } }
   {{- end }}
+  {{- if include "outrigger.isOnClickHouse" . }}
+  {{- $secret := .root.Values.clickhouse.existingSecret }}
+  - { name: CLICKHOUSE_URL, valueFrom: { secretKeyRef: { name: {{ $secret }}, key: url } } }
+  - { name: CLICKHOUSE_USER, valueFrom: { secretKeyRef: { name: {{ $secret }}, key: user } } }
+  {{- end }}
   {{- if and (eq .name "queue-bridge") (include "outrigger.hasBroker" .root) }}
   {{- if .own.backend.existingSecret }}
   - { name: QUEUE_BACKEND_URL, valueFrom: { secretKeyRef: { name: {{ .own.backend.existingSecret }}, key: QUEUE_BACKEND_URL } } }
@@ -134,6 +144,9 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 volumeMounts:
+  {{- if include "outrigger.isOnClickHouse" . }}
+  - { name: clickhouse, mountPath: /run/clickhouse, readOnly: true }
+  {{- end }}
   - { name: data, mountPath: /var/lib/outrigger }
   - { name: config, mountPath: /etc/outrigger, readOnly: true }
   - { name: tokens, mountPath: /run/secrets, readOnly: true }

@@ -52,5 +52,9 @@ spec:
           configMap: { name: {{ $check }} }
         - name: tokens
           secret: { secretName: {{ $.Values.tokens.existingSecret }} }
+        {{- if include "outrigger.isOnClickHouse" $service }}
+        - name: clickhouse
+          secret: { secretName: {{ $.Values.clickhouse.existingSecret }} }
+        {{- end }}
 {{- end }}
 {{- end }}

@@ -1,7 +1,9 @@
 {{- $service := dict "root" . "name" "collector" "own" .Values.collector "port" "web" }}
 {{- $_ := set $service "comment" "Outrigger takes half of the memory limit for requests, recent records and searches." }}
-{{- $bucket := .Values.bucket -}}
-# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a bucket.
+{{- $bucket := .Values.bucket }}
+{{- $clickhouse := .Values.clickhouse }}
+{{- if and $bucket.enabled $clickhouse.enabled }}{{ fail "enable only one of bucket and clickhouse" }}{{ end -}}
+# Telemetry in, searches out. One process owns the data; if one machine is not enough, several can share a ClickHouse.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,12 +11,12 @@ metadata:
   labels: {{ include "outrigger.labels" "collector" }}
 spec:
   serviceName: collector
-  replicas: {{ ternary $bucket.collectors 1 $bucket.enabled }}
+  replicas: {{ ternary $clickhouse.collectors 1 $clickhouse.enabled }}
   selector:
     matchLabels: { app.kubernetes.io/name: collector }
   template:
     {{- include "outrigger.pod" $service | nindent 4 }}
-      {{- if $bucket.enabled }}
+      {{- if $clickhouse.enabled }}
       {{- include "outrigger.spread" "collector" | nindent 6 }}
       {{- end }}
       containers:
@@ -33,6 +35,10 @@ spec:
           {{- include "outrigger.container" $service | nindent 10 }}
       volumes:
         {{- include "outrigger.volumes" . | nindent 8 }}
+        {{- if $clickhouse.enabled }}
+        - name: clickhouse
+          secret: { secretName: {{ $clickhouse.existingSecret }} }
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -46,7 +52,7 @@ metadata:
   labels: {{ include "outrigger.labels" "collector" }}
 spec:
   selector: { app.kubernetes.io/name: collector }
-  {{- if $bucket.enabled }}
+  {{- if $clickhouse.enabled }}
   # A session of the web UI is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
   sessionAffinity: ClientIP
   {{- end }}

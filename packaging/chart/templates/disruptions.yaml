@@ -1,5 +1,5 @@
 {{- $hasReplicas := and .Values.queue.enabled (gt (include "outrigger.queueReplicas" . | int) 1) }}
-{{- range $name, $isWanted := dict "collector" .Values.bucket.enabled "queue-bridge" $hasReplicas }}
+{{- range $name, $isWanted := dict "collector" .Values.clickhouse.enabled "queue-bridge" $hasReplicas }}
 {{- if $isWanted }}
 ---
 # Draining nodes stops one {{ $name }} at a time.

@@ -1,6 +1,7 @@
 //! What a collector acknowledged survives in the bucket: kills, cut links, lost disks, adoption and eviction.
 
-use super::{Fleet, ask, count, eventually, send_json, start};
+use super::{Fleet, start};
+use crate::calls::{ask, count, eventually, missing, post, send_json};
 use crate::endings::{all_spans, balanced, stopped_cleanly};
 use serde_json::json;
 use std::fs;
@@ -62,6 +63,28 @@ pub(super) fn adopt_into(fleet: &Fleet<impl Store>, name: &str, machine: &str) {
     let adopted = fleet.run(&["data", "adopt", name, "--force", "--bucket", &url, "--data-dir", &into]);
     printed(&adopted);
     assert!(!String::from_utf8_lossy(&adopted.stderr).contains("could not be read"), "{adopted:?}");
+}
+
+/// Starts what the bucket has of the collector `a` on a new machine. A process that still runs loses the name.
+#[track_caller]
+pub(super) fn restored(fleet: &Fleet) -> OutriggerProcess {
+    adopt_into(fleet, "a", "restored");
+    start(&fleet.plan_on("restored", "a", ""))
+}
+
+/// Waits until the collector `a` has nothing left to upload, stops it, and restores it on a new machine.
+#[track_caller]
+fn published_and_restored(fleet: &Fleet, owner: OutriggerProcess) -> OutriggerProcess {
+    // A part counts only once the publisher has noticed it.
+    std::thread::sleep(Duration::from_secs(1));
+    eventually(&owner, "published all", || {
+        let metrics = testkit::http_client::get(owner.web, "/metrics", DEADLINE).unwrap().text();
+        let backlog = metrics.lines().filter(|line| line.starts_with("outrigger_unpublished_bytes"));
+        backlog.map(|line| line.ends_with(" 0")).reduce(|all, one| all && one).unwrap()
+    });
+    stopped_cleanly(owner);
+    printed(&fleet.run(&["data", "adopt", "a", "--bucket", &fleet.url(), "--data-dir", &dir(fleet, "restored")]));
+    start(&fleet.plan_on("restored", "a", ""))
 }
 
 /// The plan of the collector `a` on a machine, which seals records and deletes objects within seconds.
@@ -138,15 +161,19 @@ mod suite_bucket {
         let early = fleet.start_reader("early");
         eventually(&early, "a warning of the empty bucket", || early.printed().contains("no collector has published"));
         assert_eq!(early.terminate(DEADLINE).unwrap().code(), Some(0));
-        let owner = fleet.start("a", "");
+        let plan = hasty_plan(&fleet, "a");
+        let owner = start(&plan);
         fleet.send(&owner, 3);
         let trace = send_trace_and_gauge(&owner);
-        stopped_cleanly(owner);
+        post(&owner, "/api/v1/views", &json!({ "name": "declined", "path": "/ui/logs?q=declined" }));
+        stopped_cleanly(restart_and_clean_up(&fleet, owner, &plan, &newest_log_object(&fleet)));
         fleet.lose_disk("a");
 
         let mut reader = fleet.start_reader("reader");
         fleet.shows_all(&reader);
         shows_trace_and_gauge(&mut reader, &trace);
+        assert_eq!(missing(&reader), json!(["a"]), "it lacks what is not sealed");
+        eventually(&reader, "shown the view", || ask(&reader, "/api/v1/views")["views"][0]["name"] == "declined");
         let deleted = fleet.run(&["delete", "logs", "load.id:*", "--yes", "--url", &format!("http://{}", reader.web)]);
         assert!(String::from_utf8_lossy(&deleted.stderr).contains("read-only"), "{deleted:?}");
         assert!(HttpConnection::connect(reader.otlp_http, DEADLINE).is_err(), "it takes no data");
@@ -156,36 +183,45 @@ mod suite_bucket {
     }
 
     #[test]
-    fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_disk() {
+    fn every_yes_is_found_once_after_kills_a_cut_link_and_a_lost_disk() {
         let fleet = Fleet::new();
-        let plans = ["a", "b", "c"].map(|name| fleet.plan(name, WAIT_AND_CLEAN_UP).with_small_heads());
-        let [mut a, b, c] = plans.each_ref().map(start);
-        let on_b = fleet.load(&b, u64::MAX, 5 * PAUSE);
-        let on_c = fleet.load(&c, u64::MAX, 5 * PAUSE);
+        let plan = fleet.plan("a", WAIT_AND_CLEAN_UP).with_small_heads();
+        let mut owner = start(&plan);
         for _ in 0..rounds(2, 30) {
-            let on_a = fleet.load(&a, u64::MAX, PAUSE);
-            fleet.cut("b");
-            wait_for_yeses(&fleet, &a);
-            fleet.mend("b");
-            wait_for_yeses(&fleet, &a);
-            a.kill().unwrap();
-            on_a.stop();
-            a = start(&plans[0]);
+            let load = fleet.load(&owner, u64::MAX, PAUSE);
+            wait_for_yeses(&fleet, &owner);
+            owner.kill().unwrap();
+            load.stop();
+            owner = start(&plan);
         }
-        on_b.stop();
-        on_c.stop();
 
         // The disk is lost with a request that cannot have reached the bucket.
-        fleet.cut("c");
-        let late = send_unpublished(&fleet, &c);
-        c.kill().unwrap();
+        fleet.cut("a");
+        let late = send_unpublished(&fleet, &owner);
+        owner.kill().unwrap();
         late.stop();
-        fleet.lose_disk("c");
-        fleet.mend("c");
-        adopt_into(&fleet, "c", "c");
-        let c = start(&plans[2]);
-        fleet.send(&c, 2);
-        [&a, &b, &c].into_iter().for_each(|process| fleet.shows_all(process));
+        let owner = restored(&fleet);
+        fleet.send(&owner, 2);
+        fleet.shows_all(&owner);
+    }
+
+    #[test]
+    fn an_idle_collector_does_not_read_the_bucket() {
+        let fleet = Fleet::new();
+        let owner = fleet.start("a", WAIT);
+        fleet.send(&owner, 1);
+        let seen = |methods: &[&str]| {
+            fleet.bucket.seen(&Requests::of("a")).iter().filter(|seen| methods.contains(&&*seen.method)).count()
+        };
+        let wait_for_heartbeat = || {
+            let before = seen(&["PUT"]);
+            std::thread::sleep(Duration::from_secs(5));
+            eventually(&owner, "written a heartbeat", || seen(&["PUT"]) > before);
+        };
+        wait_for_heartbeat();
+        let before = seen(&["GET", "LIST", "HEAD"]);
+        wait_for_heartbeat();
+        assert_eq!(seen(&["GET", "LIST", "HEAD"]), before, "{:?}", fleet.bucket.seen(&Requests::of("a")));
     }
 
     #[test]
@@ -209,7 +245,6 @@ mod suite_bucket {
         eventually(&owner, "deleted an old state", || !states().contains(&oldest) && has_uploaded_logs(&fleet, "a"));
         owner.kill().unwrap();
         load.stop();
-        fleet.shows_all(&fleet.start_reader("reader"));
         // A start on an empty disk adopts too, but first watches the dead collector for a quarter of a minute.
         if !is_soak() {
             adopt_into(&fleet, "a", "second");
@@ -238,8 +273,8 @@ mod suite_bucket {
         fleet.mend("a");
         eventually(&owner, "said yes", || send() == 200);
         owner.kill().unwrap();
-        let reader = fleet.start_reader("reader");
-        eventually(&reader, "shown both requests once", || count(&reader, "") == 20);
+        let owner = restored(&fleet);
+        eventually(&owner, "shown both requests once", || count(&owner, "") == 20);
     }
 
     #[test]
@@ -249,20 +284,19 @@ mod suite_bucket {
         fleet.send(&alone, 3);
         let trace = send_trace_and_gauge(&alone);
         stopped_cleanly(alone);
-        let owner = fleet.start("a", "");
+        let owner = fleet.start("a", WAIT);
         fleet.send(&owner, 1);
-        let mut reader = fleet.start_reader("reader");
-        fleet.shows_all(&reader);
-        shows_trace_and_gauge(&mut reader, &trace);
         stopped_cleanly(owner);
 
         // So is what it took in between two starts with the bucket.
         let alone = start(&fleet.machine("a"));
         fleet.send(&alone, 2);
         stopped_cleanly(alone);
-        let owner = fleet.start("a", "");
-        fleet.shows_all(&reader);
-        stopped_cleanly(owner);
+        let owner = fleet.start("a", WAIT);
+        fleet.send(&owner, 1);
+        let mut owner = published_and_restored(&fleet, owner);
+        fleet.shows_all(&owner);
+        shows_trace_and_gauge(&mut owner, &trace);
     }
 
     #[test]
@@ -279,8 +313,7 @@ mod suite_bucket {
         fleet.send(&owner, 2);
         fleet.shows_all(&owner);
         fleet.mend("a");
-        fleet.shows_all(&fleet.start_reader("reader"));
-        stopped_cleanly(owner);
+        fleet.shows_all(&published_and_restored(&fleet, owner));
     }
 
     #[test]
@@ -310,9 +343,9 @@ mod suite_bucket {
         assert_eq!(send(), 503, "a seal does not free what is unpublished");
         fleet.mend("a");
         eventually(&owner, "taken a request again", || send() == 200);
-        let reader = fleet.start_reader("reader");
-        eventually(&reader, "shown every record once", || count(&reader, "large") == taken + 1);
-        fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+        let owner = published_and_restored(&fleet, owner);
+        eventually(&owner, "shown every record once", || count(&owner, "large") == taken + 1);
+        fleet.bucket.lie_to(Requests::of("restored"), Lie::Silent);
         stopped_cleanly(owner);
     }
 
@@ -359,30 +392,6 @@ mod suite_bucket {
         fleet.shows_all(&owner);
         shows_trace_and_gauge(&mut owner, &trace);
         stopped_cleanly(owner);
-    }
-
-    #[test]
-    fn a_running_collector_adopts_a_dead_one_and_keeps_it_through_a_restart() {
-        let fleet = Fleet::new();
-        let (dead, host) = (fleet.start("a", WAIT), fleet.start("b", WAIT));
-        fleet.send(&dead, 3);
-        let trace = send_trace_and_gauge(&dead);
-        let url = format!("http://{}", host.web);
-        dead.kill().unwrap();
-        let said = printed(&fleet.run(&["data", "adopt", "a", "--force", "--url", &url]));
-        assert!(said.contains("has adopted a"), "{said}");
-        eventually(&host, "sealed the adopted records", || has_uploaded_logs(&fleet, "a"));
-        fleet.shows_all(&host);
-        let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
-        assert!(said.contains("a was adopted by b"), "{said}");
-        host.kill().unwrap();
-        let published = || fleet.bucket.seen(&Requests::of("b").method("PUT").about("collectors/a/log/")).len();
-        let before = published();
-        let mut host = fleet.start("b", WAIT);
-        fleet.shows_all(&host);
-        shows_trace_and_gauge(&mut host, &trace);
-        eventually(&host, "resumed for the adopted collector", || published() > before + 1);
-        stopped_cleanly(host);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The data directory in tests/formats/published-1 continues with its bucket: `published` and `bucket-token` are still read.
 
-use super::queries::post;
-use super::{Fleet, ask, eventually, start};
+use super::{Fleet, start};
+use crate::calls::{ask, eventually, post};
 use crate::endings::stopped_cleanly;
 use serde_json::json;
 use std::fs;

@@ -127,77 +127,38 @@ mod suite_network {
     }
 
     #[test]
-    fn one_machine_becomes_three_and_one_again() {
+    fn a_lost_machine_is_replaced_from_the_bucket_and_the_bucket_is_left_again() {
         let mut machines = Machines::new();
-        let [
-            keys,
-            start_a,
-            new_token,
-            start_b,
-            start_c,
-            use_token,
-            search,
-            list,
-            adopt_c,
-            adopt_b,
-            fetch_a,
-            restore_b,
-            fetch_b,
-            read_only,
-        ] = lines("docs/operations/high-availability.md");
+        let [keys, start, restore, restart, fetch, read_only] = lines("docs/operations/high-availability.md");
         let [resend] = lines("docs/operations/forwarding.md");
         let _bucket = LyingBucket::start_on(&format!("{HUB}:9000"));
+        machines.write(A, "outrigger.yaml", "collector: { logs: { head_age: 1s } }");
         let alone = serve(&machines, A, "outrigger collector");
-        machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from a"), "");
+        machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from before"), "");
+        machines.repeat(A, "ls outrigger-data/logs/parts/*/records.parquet", "");
         alone.interrupt();
         machines.exports.push(keys);
-        machines.write(A, "a.yaml", &yaml("docs/operations/high-availability.md", "name: a"));
-        machines.start(A, &start_a, PUBLISHING).stop(Signal::TERM);
-
-        machines.run(A, &new_token, "");
-        machines.run(A, "cp token tokens.yaml ../1; cp token tokens.yaml ../2", "");
-        let [a, b, c] = [(A, "a", &start_a), (B, "b", &start_b), (C, "c", &start_c)].map(|(machine, name, line)| {
-            let configuration =
-                yaml("docs/operations/high-availability.md", "name: b").replace("name: b", &format!("name: {name}"));
-            machines.write(machine, &format!("{name}.yaml"), &configuration);
-            machines.start(machine, line, PUBLISHING)
-        });
-        machines.exports.push(use_token);
-        for name in ["b", "c"] {
-            let target = format!("-H \"authorization: Bearer $(cat token)\" http://{name}:4318");
-            machines.repeat(A, &send_log(&target, &format!("hello from {name}")), "");
-        }
-        let finds = |machine, line: &str, names: &str| {
-            names.chars().for_each(|name| machines.repeat(machine, line, &format!("hello from {name}")));
-        };
-        finds(A, &search, "abc");
-        machines.repeat(B, &list, r#""name":"c""#);
-
-        drop(c);
-        machines.repeat(B, &list, "silent");
-        machines.run(B, &adopt_c, "");
-        b.stop(Signal::TERM);
-        machines.repeat(B, &list, "stopped");
-        machines.run(B, &adopt_b, "");
-        finds(A, "outrigger logs hello", "abc");
-        a.stop(Signal::TERM);
+        let configuration = yaml("docs/operations/high-availability.md", "name: a");
+        [A, B].into_iter().for_each(|machine| machines.write(machine, "outrigger.yaml", &configuration));
+        let first = machines.start(A, &start, PUBLISHING);
+        machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from later"), "");
+        let finds = |machine, text: &str| machines.repeat(machine, "outrigger logs hello", text);
         let reader = machines.start(C, &read_only, "7070");
-        finds(C, "outrigger logs hello", "abc");
+        machines.repeat(C, "outrigger logs hello || true", "hello from before");
         reader.interrupt();
+        first.stop(Signal::TERM);
 
-        for line in [fetch_a, restore_b, fetch_b] {
-            machines.run(A, &line, "");
-        }
-        machines.write(
-            A,
-            "outrigger.yaml",
-            &yaml("docs/operations/forwarding.md", "forward:").replace("/run/secrets/central.", ""),
-        );
-        for (line, name) in [("outrigger collector", "a"), ("outrigger collector --data-dir b-data", "b")] {
-            let _alone = serve(&machines, A, line);
-            finds(A, "outrigger logs hello", name);
-            machines.run(A, &format!("{resend} --fail-with-body"), "");
-        }
+        machines.run(B, &restore, "");
+        let second = machines.start(B, &restart, PUBLISHING);
+        ["before", "later"].into_iter().for_each(|text| finds(B, text));
+        second.stop(Signal::TERM);
+        machines.run(B, &fetch, "");
+        let forwarding = yaml("docs/operations/forwarding.md", "forward:").replace("/run/secrets/central.", "");
+        machines.write(B, "outrigger.yaml", &forwarding);
+        machines.write(B, "token", "unused");
+        let _alone = serve(&machines, B, "outrigger collector");
+        ["before", "later"].into_iter().for_each(|text| finds(B, text));
+        machines.run(B, &format!("{resend} --fail-with-body"), "");
     }
 
     #[test]

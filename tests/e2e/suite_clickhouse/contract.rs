@@ -1,18 +1,19 @@
 //! Searches over three shards find exactly what the naive reference finds, in its order.
 
 use super::examples::search_examples;
-use super::fixture::{NOW, TENANT, exact, new_logs, record, request_of, unlimited_guard};
+use super::fixture::{NOW, TENANT, exact, new_logs, record, record_with, request_of, unlimited_guard};
 use super::three_shards;
 use basics::{MemoryBudget, TenantId, TenantName, Timestamp};
 use clickhouse_store::{ClickHouseStore, Client, ClientSettings, Insert, KnownStreams, Run};
-use executor::{CutShort, QueryGuard, SearchRequest, search};
-use model::{CollectorId, Filter, Record, RecordPosition, Signal, Value};
+use executor::{CutShort, HistogramRequest, QueryGuard, SearchRequest, histogram, search};
+use model::{CollectorId, Filter, Record, RecordPosition, Signal, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use record_store::{RecordStore, RetentionRules, Snapshot};
 use service::SystemClock;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::clickhouse::ClickHouse;
@@ -20,7 +21,13 @@ use testkit::{generate, naive, random_cases};
 use tokio::runtime::Runtime;
 
 /// The generated records are of 1970.
-const KEEP: Duration = Duration::from_secs(130 * 365 * 86_400);
+pub(super) const KEEP: Duration = Duration::from_secs(130 * 365 * 86_400);
+
+pub(super) fn client_of(cluster: &ClickHouse) -> Client {
+    let (url, database, user) = (cluster.nodes[0].url(), "outrigger".to_owned(), "default".to_owned());
+    Client::new(ClientSettings { url, database, user, password_file: None, ca_file: None, query_memory_bytes: 1 << 30 })
+        .unwrap()
+}
 
 /// Three shards with a writer and a reader.
 struct Shards {
@@ -37,10 +44,7 @@ impl Shards {
     fn start() -> Shards {
         let dir = tempfile::tempdir().unwrap();
         let cluster = three_shards(dir.path());
-        let (url, database, user) = (cluster.nodes[0].url(), "outrigger".to_owned(), "default".to_owned());
-        let settings =
-            ClientSettings { url, database, user, password_file: None, ca_file: None, query_memory_bytes: 1 << 30 };
-        let (runtime, client) = (Runtime::new().unwrap(), Client::new(settings).unwrap());
+        let (runtime, client) = (Runtime::new().unwrap(), client_of(&cluster));
         Shards { cluster, runtime, client, records: Vec::new(), position: 0, _dir: dir }
     }
 
@@ -56,7 +60,12 @@ impl Shards {
         }
         let (mut insert, rules) = (Insert::new(Signal::Logs, CollectorId(collector)), RetentionRules::uniform(KEEP));
         let (resolved, _) = new_logs(self.position, &records, None).resolve(Signal::Logs);
-        insert.add(&tenant.parse().unwrap(), &resolved, &rules.of_name(None), &mut KnownStreams::default());
+        let (name, retention, known) = (tenant.parse().unwrap(), rules.of_name(None), &mut KnownStreams::default());
+        // The records of every other request take the way of a move.
+        match self.position % 2 {
+            0 => insert.add_stored(&name, &records, &retention, known),
+            _ => insert.add(&name, resolved, &retention, known),
+        }
         // The first attempt belongs to the run of the previous commit, as after a lost response.
         self.runtime.block_on(async {
             insert.send(&self.client, Run(self.position)).await.unwrap();
@@ -89,6 +98,26 @@ impl Shards {
         assert_eq!(exact(&result.records), exact(&want), "{filter:?}");
         (want.len(), result.scanned)
     }
+
+    /// Compares the counts by time and level, and returns how many rows were fetched for them.
+    #[track_caller]
+    fn check_counts(&self, snapshot: &Snapshot, filter: &Filter) -> u64 {
+        let (first, last) = (self.records.last().unwrap().position.time, self.records[0].position.time);
+        let bucket = TimeStep::utc(Duration::from_secs((last.0 - first.0).unsigned_abs() / 7_000_000_000 + 1));
+        let range = TimeRange { start: first, end: Timestamp(last.0.saturating_add(1)) };
+        let guard = unlimited_guard();
+        let result = histogram(snapshot, &HistogramRequest { filter: filter.clone(), range, bucket }, &guard).unwrap();
+        let mut want = BTreeMap::new();
+        for record in
+            self.records.iter().filter(|record| record.position.time < range.end && naive::matches(filter, record))
+        {
+            *want.entry((bucket.start_of(record.position.time), record.severity.level())).or_default() += 1;
+        }
+        let counts =
+            result.buckets.iter().flat_map(|one| one.levels().map(|(level, count)| ((one.start, level), count)));
+        assert_eq!((result.cut_short, counts.filter(|(_, count)| *count > 0).collect()), (None, want), "{filter:?}");
+        guard.fetches().rows
+    }
 }
 
 #[test]
@@ -100,7 +129,19 @@ fn every_example_of_the_search_reference_holds() {
         examples.iter().flat_map(|(_, records)| records).map(|(record, _)| record.clone()).collect(),
     );
     let snapshot = shards.snapshot();
-    examples.iter().for_each(|(filter, _)| _ = shards.check(&snapshot, filter));
+    for (filter, _) in &examples {
+        shards.check(&snapshot, filter);
+        shards.check_counts(&snapshot, filter);
+    }
+}
+
+#[test]
+fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
+    let (mut shards, map) = (Shards::start(), ("code", Value::Map(vec![("x".into(), Value::Int(1))])));
+    let mut records = [record_with(&[("code", Value::Int(5)), map.clone()]), record_with(&[map])];
+    records.iter_mut().for_each(|record| record.position.time = NOW);
+    shards.store("shop", 1, records.into());
+    shards.check_counts(&shards.snapshot(), &search_lang::parse("code.x>0", NOW).unwrap());
 }
 
 #[test]
@@ -112,7 +153,9 @@ fn random_filters_find_what_the_reference_finds() {
     }
     let (snapshot, filters, mut narrowed) = (shards.snapshot(), generate::filter(), 0);
     for _ in 0..cases {
-        let (matched, fetched) = shards.check(&snapshot, &filters.new_tree(&mut runner).unwrap().current());
+        let filter = filters.new_tree(&mut runner).unwrap().current();
+        let (matched, fetched) = shards.check(&snapshot, &filter);
+        shards.check_counts(&snapshot, &filter);
         narrowed += u32::from(matched > 0 && fetched < shards.records.len() as u64);
     }
     assert!(narrowed > cases / 20, "only {narrowed} filters had matches and left records in ClickHouse");
@@ -155,7 +198,10 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
         "NOT user=u5",
         &trace,
     ] {
-        let (matched, fetched) = shards.check(&snapshot, &search_lang::parse(query, NOW).unwrap());
+        let filter = search_lang::parse(query, NOW).unwrap();
+        let (matched, fetched) = shards.check(&snapshot, &filter);
+        let counted = shards.check_counts(&snapshot, &filter);
+        assert!(counted < 250 || ["결제", "*efus*"].contains(&query), "{query} is counted from {counted} rows");
         assert!(
             matched > 0 && fetched == matched as u64,
             "{query} has {matched} matches, and fetched {fetched} records"
@@ -174,7 +220,11 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     assert!(paged.iter().eq(shards.records.iter().map(|record| &record.position)));
 
     shards.cluster.nodes[2].kill();
-    let partial = search(&shards.snapshot(), &request_of(Filter::All), &unlimited_guard()).unwrap();
-    assert_eq!(partial.cut_short, Some(CutShort::Unreachable));
-    assert!((3_000..5_000).contains(&partial.records.len()), "{} records of two shards", partial.records.len());
+    // On a busy machine, a second shard may be too slow now and then.
+    testkit::eventually("the records of two shards are found", || {
+        shards.cluster.nodes[..2].iter_mut().for_each(|node| node.run().unwrap());
+        let partial = search(&shards.snapshot(), &request_of(Filter::All), &unlimited_guard()).unwrap();
+        assert_eq!(partial.cut_short, Some(CutShort::Unreachable));
+        (3_000..5_000).contains(&partial.records.len()).then_some(()).ok_or(partial.records.len())
+    });
 }

@@ -1,6 +1,7 @@
 //! Collectors and shards are killed and cut off under load.
 
-use super::{plan_of, three_shards};
+use super::{Fleet, name_of, plan_of, three_shards};
+use crate::calls::missing;
 use crate::endings::{start_ready, stopped_cleanly};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -138,7 +139,10 @@ fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
         accepted > 30 && refusal.status == 503 && refusal.header("retry-after").is_some(),
         "after {accepted}: {refusal:?}"
     );
-    eventually("the collector says why", || first.printed().contains("they wait in the write-ahead log"));
+    eventually("the collector says why", || first.printed().contains("it waits in the write-ahead log"));
+    eventually("its readiness says so", || {
+        testkit::http_client::get(first.web, "/readyz", DEADLINE).unwrap().text().contains("not reaching ClickHouse")
+    });
     first.kill().unwrap();
     let second = start_ready(&ProcessPlan { otlp_http: None, ..plan });
     let flaw = eventually("the replay is over", || {
@@ -154,31 +158,17 @@ fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
 }
 
 #[test]
-fn a_killed_collector_is_reported_as_missing_and_a_stopped_one_is_not() {
-    let dir = tempfile::tempdir().unwrap();
-    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
-    let [reader, stopped, killed] =
-        ["reader", "stopped", "killed"].map(|name| start_ready(&plan_of(dir.path(), name, clickhouse.nodes[0].http)));
-    let history = History::default();
-    let plan = LoadPlan {
-        name: "last".to_owned(),
-        senders: 1,
-        records_per_request: 5,
-        requests_max: 3,
-        pause: Duration::ZERO,
-    };
+fn a_collector_whose_disk_is_lost_can_be_removed_from_the_list() {
+    let fleet = Fleet::of_one_server();
+    let [reader, stopped, killed] = ["reader", "stopped", "killed"].map(|name| fleet.start(name));
+    let (history, name, pause) = (History::default(), "last".to_owned(), Duration::ZERO);
+    let plan = LoadPlan { name, senders: 1, records_per_request: 5, requests_max: 3, pause };
     Senders::start(stopped.otlp_http, &plan, &history).join();
     stopped_cleanly(stopped);
+    let name = name_of(&killed);
     killed.kill().unwrap();
 
-    let missing = eventually("a collector is missing", || {
-        super::json(reader.web, "/api/v1/logs/search?since=1h")["missing"]
-            .as_array()
-            .filter(|all| !all.is_empty())
-            .cloned()
-    });
-    assert_eq!(missing.len(), 1, "{missing:?}");
-    let id = missing[0]["collector"].as_str().unwrap().rsplit('-').next().unwrap().to_owned();
-    clickhouse.nodes[0].sql(&format!("DELETE FROM outrigger.collectors WHERE name LIKE '%{id}'")).unwrap();
+    eventually("the collector is missing", || missing(&reader) == serde_json::json!([name]));
+    fleet.clickhouse.nodes[0].sql(&format!("DELETE FROM outrigger.collectors WHERE name = '{name}'")).unwrap();
     all_kept(reader.web, &history.so_far());
 }

@@ -40,7 +40,7 @@ fn a_wrong_setting_is_explained_at_the_start() {
     check_refused(&with("user: nobody"), "has refused the user \"nobody\"");
     check_refused(&with("password_file: /no/such/file"), "cannot read collector.clickhouse.password_file");
     node.sql("CREATE DATABASE later")
-        .and_then(|_| node.sql("CREATE VIEW later.schema_version AS SELECT toUInt32(9) AS version"))
+        .and_then(|_| node.sql("CREATE VIEW later.schema_version AS SELECT toUInt32(9) AS version, '' AS cluster"))
         .unwrap();
     check_refused(&with("database: later"), "have version 9");
 }
@@ -78,7 +78,7 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     found(&other, "order", 3);
     let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
     panels.retain(|query| query.row == CLICKHOUSE_ROW);
-    assert_eq!(panels.len(), 3);
+    assert_eq!(panels.len(), 4);
     panels.iter().for_each(|query| drop(evaluate(&Prometheus::at(first.web, Some("_self")), query)));
     [first, other].into_iter().for_each(stopped_cleanly);
     check_refused(&embedded, "set collector.clickhouse.url");
@@ -118,6 +118,15 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
         let target = format!("/api/v1/{signal}/search?start=1798660000&end=1798660001&q={query}");
         eventually(body, || json(process.web, &target)["records"].to_string().contains(body));
     }
+    let read = |target: &str| json(process.web, target).to_string();
+    assert!(!read("/api/v1/logs/search?start=1798660000&end=1798660001").contains("결제 deleted"));
+    for (query, value) in [("visitors", "42"), ("histogram_sum(wait)", "9")] {
+        assert!(
+            read(&format!("/api/v1/query?time=1798660001&query={query}")).contains(&format!(",\"{value}\"]")),
+            "{query}"
+        );
+    }
+    eventually("the view is shown", || read("/api/v1/views").contains("/ui/logs?q=declined"));
     stopped_cleanly(process);
 
     // The position is beyond the end of an empty log.
@@ -125,4 +134,26 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
     fs::create_dir_all(plan.data_dir.join("clickhouse")).unwrap();
     fs::copy(sample.join("position"), plan.data_dir.join("clickhouse/logs")).unwrap();
     check_refused(&plan, "has this collector's records up to position 3,");
+}
+
+#[test]
+fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector() {
+    let fleet = super::Fleet::of_one_server();
+    let (plan, backup) = (fleet.plan("a"), fleet.dir.path().join("backup"));
+    let store = |line: &str| {
+        let process = start_ready(&plan);
+        send(&process, line);
+        stopped_cleanly(process);
+    };
+    store("order first");
+    run(&format!("cp -a {} {}", plan.data_dir.display(), backup.display()));
+    store("order second");
+    fs::remove_dir_all(&plan.data_dir).and_then(|()| fs::rename(&backup, &plan.data_dir)).unwrap();
+    check_refused(&plan, "delete the file collector-id and the directory clickhouse");
+
+    fs::remove_file(plan.data_dir.join("collector-id"))
+        .and_then(|()| fs::remove_dir_all(plan.data_dir.join("clickhouse")))
+        .unwrap();
+    store("order third");
+    found(&fleet.start("b"), "order", 3);
 }

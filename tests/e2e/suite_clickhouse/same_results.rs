@@ -8,18 +8,35 @@ use serde_json::Value;
 use std::time::Duration;
 use testkit::eventually;
 use testkit::http_client::percent_encoded;
+use testkit::outrigger_process::ProcessPlan;
 
 /// Each with its query, if it takes one.
-const REQUESTS: [(&str, &str); 19] = [
+const REQUESTS: [(&str, &str); 35] = [
     ("/api/v1/logs/search?limit=300&q=", "level:error"),
     ("/api/v1/logs/search?limit=300&q=", "card NOT service=gateway"),
     ("/api/v1/logs/histogram?interval=1m&q=", "*"),
     ("/api/v1/logs/query?q=", "* | stats count() by service, level | sort service, level"),
     ("/api/v1/logs/patterns?limit=20&q=", "level>=warn"),
+    ("/api/v1/logs/patterns?limit=50&interval=5m&q=", "*"),
+    ("/api/v1/logs/patterns?q=", "card OR *ime* NOT service=gateway"),
     ("/api/v1/logs/fields?q=", "level:error"),
     ("/api/v1/spans/search?limit=300&q=", "duration>500ms kind=client"),
     ("/api/v1/spans/query?q=", "status:error | stats count(), p95(duration) by service | sort service"),
     ("/api/v1/traces/search?q=", "status:error"),
+    ("/api/v1/traces/search?order=slowest&q=", "service=gateway"),
+    ("/api/v1/spans/histogram?interval=5m&q=", "kind=server"),
+    ("/api/v1/spans/query?q=", "* | stats count() by service, name, status | sort service, name, status"),
+    ("/api/v1/spans/query?q=", "kind=client | sort duration desc | limit 7 | fields service, duration"),
+    ("/api/v1/logs/query?q=", "level>=warn | top 5 by service"),
+    ("/api/v1/spans/query?q=", "* | stats count() by http.response.status_code | sort http.response.status_code"),
+    ("/api/v1/services/payment/operations?", ""),
+    ("/api/v1/services/series?service=checkout&", ""),
+    ("/api/v1/query_range?step=60&query=", "count by (job) ({job=~\".+\", __name__!~\"traces_.*|log.*\"})"),
+    ("/api/v1/query_range?step=60&query=", "max by (job) (rate(process_cpu_time_seconds_total[5m]))"),
+    ("/api/v1/query_range?step=60&query=", "process_memory_usage_bytes{job=~\".*payment\"}"),
+    ("/api/v1/label/job/values?", ""),
+    ("/api/v1/series?match[]=", "process_uptime_seconds"),
+    ("/api/v1/services?q=", "NOT deployment.environment.name:* NOT deployment.environment:*"),
     ("/api/v1/services?", ""),
     ("/api/v1/services/graph?", ""),
     ("/api/v1/exceptions?", ""),
@@ -113,15 +130,23 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     };
     eventually("the writer has all metrics", || stored_samples(embedded.web) == stored_samples(writer.web));
 
+    std::thread::sleep(Duration::from_secs(3));
+
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
         let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
-        // Findings also read metrics, which only the collector that took them in has.
-        let other = if path.contains("findings") { &writer } else { &reader };
-        let [own, other] = [&embedded, other].map(|process| comparable(json(process.web, &target)));
+        let [own, other] = [&embedded, &reader].map(|process| comparable(json(process.web, &target)));
         assert!(own.to_string().len() > 60, "{path}{query} finds too little: {own}");
         difference(&own, &other, &format!("{path}{query}"))
     });
     assert_eq!(differences.collect::<Vec<_>>().join("\n"), "");
+    for path in ["spans/histogram", "logs/patterns"] {
+        let explained = json(reader.web, &format!("/api/v1/{path}?explain=true&start={start}&end={end}"));
+        let fetched = &explained["explain"]["clickhouse"];
+        assert!(
+            fetched["rows"].as_u64().unwrap() < 500 && fetched["sql"].to_string().contains("GROUP BY"),
+            "{explained}"
+        );
+    }
     let names = json(reader.web, "/api/v1/names?q=paymnt");
     assert!(names.to_string().contains("payment"), "{names}");
     let in_view = cluster.nodes[2]
@@ -132,4 +157,19 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     );
     assert!(failed["rows"].to_string().contains(&in_view.unwrap()), "{failed}");
     [embedded, writer, reader].into_iter().for_each(stopped_cleanly);
+}
+
+/// Compares the place of the injected service, for six faults of three days. All 46 would take more than ten minutes.
+#[test]
+fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
+    let fleet = super::Fleet::of_three_shards();
+    let mut plan = fleet.plan("a");
+    plan.collector_yaml += "  query: { timeout: 5m }\n";
+    let start = (now().0 / 1_000_000_000 - 200).to_string();
+    let [embedded, shards] = [ProcessPlan::in_dir(fleet.dir.path()), plan].map(|plan| {
+        let printed = crate::findings::replay_incidents(plan, &["--only", "/13", "--start", &start]);
+        Vec::from_iter(printed.lines().filter(|line| line.contains(" place ")).map(str::to_owned))
+    });
+    assert_eq!(shards, embedded);
+    assert!(shards.iter().filter(|line| line.ends_with("place 1")).count() >= 4, "{shards:#?}");
 }

@@ -1,6 +1,6 @@
 """Replays labelled incidents into a collector, and prints how often findings name the right service.
 
-Usage: replay.py DATA OTLP_URL WEB_URL [--seed N] [--only TEXT] [--sent FILE]
+Usage: replay.py DATA OTLP_URL WEB_URL [--seed N] [--only TEXT] [--start SECONDS] [--sent FILE]
 
 DATA is the Nezha data set (Yu and others, ESEC/FSE 2023, github.com/IntelligentDDS/Nezha) as lines of JSON. It has a folder for each
 recorded day, with `healthy.jsonl.xz` and a file `HHMM-*.jsonl.xz` for each injected fault. Times are in microseconds.
@@ -171,6 +171,9 @@ def send_day(folder, args, start):
 def findings(args, tenant, start, end):
     while any(account["in_flight"] for account in json.loads(call(f"{args.web}/api/v1/ingest", tenant))["accounts"]):
         time.sleep(0.1)
+    # A collector that is still writing to ClickHouse reports itself as missing.
+    while any(one["state"] == "behind" for one in json.loads(call(f"{args.web}/api/v1/collectors", tenant))["collectors"]):
+        time.sleep(1)
     found = json.loads(call(f"{args.web}/api/v1/findings?start={start // SECOND}&end={end // SECOND + 1}", tenant))
     assert not found.get("cut_short"), found
     return found
@@ -209,12 +212,13 @@ def main():
         parser.add_argument(name)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--only", default="", help="replay the cases whose path has this text")
+    parser.add_argument("--start", type=int, default=int(time.time()) - 200, help="the Unix time at which the faults begin")
     parser.add_argument("--sent", type=Path, help="list what was sent in this file; if it exists, only judge")
     args = parser.parse_args()
     if args.sent and args.sent.exists():
         cases = [case for case in json.loads(args.sent.read_text()) if args.only in case["tenant"]]
     else:
-        start = (int(time.time()) - 200) * SECOND
+        start = args.start * SECOND
         days = sorted(folder for folder in Path(args.data).iterdir() if folder.is_dir())
         cases = [case for folder in days for case in send_day(folder, args, start)]
         if args.sent:

@@ -20,6 +20,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "kubernetes"
+CLICKHOUSE_SECRET = [f"--from-literal={pair}" for pair in ["url=http://test:8123", "user=outrigger", "password=test"]]
 CHART = MANIFESTS.parent / "packaging/chart"
 AGENTS = ["opentelemetry", "fluent-bit"]
 
@@ -158,15 +159,21 @@ def check_new_token(cluster, root):
 
 
 def check_components(cluster, root):
-    """Changes to three collectors with a bucket and two queue-bridges with a broker, as docs/operations/kubernetes.md says."""
+    """Changes to a bucket, and then to three collectors with ClickHouse and two queue-bridges with a broker, as docs/operations/kubernetes.md says."""
     kustomization = root / "kustomization.yaml"
-    kustomization.write_text(kustomization.read_text().replace("# components:", "components:"))
+    plain = kustomization.read_text()
+    kustomization.write_text(plain + "components: [bucket]\n")
     cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-bucket", "--from-literal=BUCKET_URL=s3://test")
+    cluster.kubectl("apply", "--validate=strict", "--kustomize", root)
+    collector = list_objects(cluster, "statefulsets")["StatefulSet", "outrigger", "collector"]
+    assert collector["spec"]["replicas"] == 1 and "--bucket" in collector["spec"]["template"]["spec"]["containers"][0]["args"], collector
+    kustomization.write_text(plain.replace("# components:", "components:"))
+    cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-clickhouse", *CLICKHOUSE_SECRET)
     cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-broker", "--from-literal=QUEUE_BACKEND_URL=amqp://test")
     cluster.kubectl("apply", "--validate=strict", "--kustomize", root)
     objects = list_objects(cluster, "statefulsets,deployments,networkpolicies,services,configmaps,secrets")
     collector = objects["StatefulSet", "outrigger", "collector"]
-    assert collector["spec"]["replicas"] == 3 and "--bucket" in collector["spec"]["template"]["spec"]["containers"][0]["args"], collector
+    assert collector["spec"]["replicas"] == 3 and "CLICKHOUSE_URL" in str(collector), collector
     assert objects["Service", "outrigger", "collector"]["spec"]["sessionAffinity"] == "ClientIP"
     check_pod(cluster, collector, objects)
     bridge = objects["Deployment", "outrigger", "queue-bridge"]
@@ -204,7 +211,7 @@ def run_job(cluster, job, outrigger):
 
 
 def check_chart(cluster, program, outrigger):
-    """Installs the chart and upgrades it with other values. Needs the manifests applied with the bucket."""
+    """Installs the chart and upgrades it with other values. Needs the manifests applied with ClickHouse."""
     def helm(*arguments, succeeds=True):
         command = [program, f"--kubeconfig={cluster.folder}/admin.kubeconfig", *arguments]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={"HOME": str(cluster.folder)}) as process:
@@ -222,14 +229,14 @@ def check_chart(cluster, program, outrigger):
     cluster.kubectl("label", "namespace", "charted", "pod-security.kubernetes.io/enforce=restricted")
     for account in ["default", "writer"]:
         kubectl("create", "serviceaccount", account)
-    for secret in ["outrigger-bucket", "our-bucket"]:
-        kubectl("create", "secret", "generic", secret, "--from-literal=BUCKET_URL=s3://test")
+    for secret in ["outrigger-clickhouse", "our-clickhouse"]:
+        kubectl("create", "secret", "generic", secret, *CLICKHOUSE_SECRET)
     kubectl("create", "secret", "generic", "our-broker", "--from-literal=QUEUE_BACKEND_URL=amqp://test")
     release = ["outrigger", CHART, "--namespace=charted"]
     same_storage = "--set=collector.storage.size=1Ti,collector.storage.className=fast,queue.storage.size=5Gi"
-    helm("install", *release, "--set=image.repository=registry.example/outrigger,bucket.enabled=true", same_storage)
+    helm("install", *release, "--set=image.repository=registry.example/outrigger,clickhouse.enabled=true", same_storage)
 
-    # The patch in kubernetes/bucket gives the same pods as the chart. Only the names that kustomize has generated differ.
+    # The patch in kubernetes/clickhouse gives the same pods as the chart. Only the names that kustomize has generated differ.
     objects = list_objects(cluster, "statefulsets")
     patched, charted = ({**objects["StatefulSet", name, "collector"]["spec"]["template"]["spec"], "volumes": None} for name in ["outrigger", "charted"])
     assert patched == charted, (patched, charted)

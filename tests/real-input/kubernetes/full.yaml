@@ -1,7 +1,7 @@
 # Values for the Helm chart that leave few of its defaults.
 image: { repository: registry.example/outrigger, tag: 1.2.3, pullSecrets: [registry] }
 tokens: { existingSecret: our-tokens }
-bucket: { enabled: true, collectors: 5, existingSecret: our-bucket }
+clickhouse: { enabled: true, collectors: 5, existingSecret: our-clickhouse }
 collector:
   resources: { limits: { memory: 16Gi } }
   storage: { size: 1Ti, className: fast }

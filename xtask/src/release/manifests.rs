@@ -15,9 +15,9 @@ use crate::failure::Failure;
 const HEADER: &str = "# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.\n";
 const SERVICES: [&str; 3] = ["collector", "cache-proxy", "queue-bridge"];
 const BUCKET: &str = "bucket.enabled=true";
+const CLICKHOUSE: &str = "clickhouse.enabled=true";
 const BROKER: &str = "queue.backend.existingSecret=outrigger-broker";
-const PATCH_COMMENT: &str =
-    "# Changes to ../collector.yaml. The name of a pod is the name of its collector in the bucket.\n";
+const PATCH_COMMENT: &str = "# Changes to ../collector.yaml.\n";
 
 /// Rewrites the generated files.
 pub(super) fn write() -> Result<(), Failure> {
@@ -35,7 +35,8 @@ pub(super) fn generate(helm: &Path) -> Result<Vec<(String, String)>, Failure> {
         command.args(["template", "outrigger", chart::FOLDER, "--set", "image.repository=outrigger"]);
         files::output(command.args(values.iter().flat_map(|value| ["--set", value])))
     };
-    let (plain, bucket, broker) = (render(&[])?, render(&[BUCKET])?, render(&[BROKER])?);
+    let (plain, broker) = (render(&[])?, render(&[BROKER])?);
+    let (bucket, clickhouse) = (render(&[BUCKET])?, render(&[CLICKHOUSE])?);
     let mut generated = Vec::new();
     let mut add =
         |name: &str, text: &str| generated.push((format!("kubernetes/{name}.yaml"), format!("{HEADER}{text}")));
@@ -46,10 +47,13 @@ pub(super) fn generate(helm: &Path) -> Result<Vec<(String, String)>, Failure> {
     for name in SERVICES {
         add(&format!("config/{name}"), &block(&config_map, &format!("  {name}.yaml: |")));
     }
-    let (before, after) = (documents(&plain, "collector"), documents(&bucket, "collector"));
-    let patches: Vec<String> = before.iter().zip(&after).map(|(before, after)| patch(before, after)).collect();
-    add("bucket/collector", &format!("{PATCH_COMMENT}{}", patches.join("---\n")));
-    add("bucket/disruptions", &documents(&bucket, "disruptions").concat());
+    for (component, rendered) in [("bucket", &bucket), ("clickhouse", &clickhouse)] {
+        let pairs = documents(&plain, "collector").into_iter().zip(documents(rendered, "collector"));
+        let patches = pairs.filter(|(before, after)| before != after).map(|(before, after)| patch(&before, &after));
+        add(&format!("{component}/collector"), &format!("{PATCH_COMMENT}{}", Vec::from_iter(patches).join("---\n")));
+    }
+    add("clickhouse/disruptions", &documents(&clickhouse, "disruptions").concat());
+    add("clickhouse/config/collector", &block(&documents(&clickhouse, "config").concat(), "  collector.yaml: |"));
     let changes = |template: &str, mark: &str| {
         let [before, after] = [&plain, &broker].map(|rendered| {
             documents(rendered, template).into_iter().find(|document| document.contains(mark)).unwrap_or_default()

@@ -18,7 +18,7 @@ const ALERT_NAME: &str = "Incident";
 pub(crate) struct StoredIncident {
     pub(crate) incident: TrackedIncident,
     pub(crate) sender: CollectorId,
-    /// When the sender last wrote it. Another collector takes over an incident that is not renewed.
+    /// When the sender last wrote it.
     pub(crate) renewed: Timestamp,
 }
 
@@ -66,7 +66,7 @@ impl Incidents {
         self.0.of(tenant).unwrap_or_default().iter().map(|stored| stored.incident.clone()).collect()
     }
 
-    /// Closes an open incident for good, durably. Blocks for the disk or the bucket.
+    /// Closes an open incident for good, durably. Blocks for the disk, the bucket or ClickHouse.
     pub fn dismiss(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
         self.0.change(tenant, |all| {
             let open = all.iter_mut().find(|stored| stored.incident.id == id && stored.incident.closed.is_none());

@@ -24,8 +24,8 @@ pub use notifier::deliveries::{Delivery, ReceiverHealth};
 pub use notifier::{AlertReceiver, AlertReceivers, Chat, ChatBody, ChatFormat, Notifier, ReceiverSettings, Route};
 pub use registry::{EvaluatedBy, RuleRegistry, RuleSource};
 pub use runner::{
-    IncidentWatcher, Leadership, LeadershipResources, RulesResources, RulesRunner, RulesSettings, Runners,
-    SavedRulesRunner,
+    IncidentWatcher, Leadership, LeadershipResources, Lease, LeaseDocument, LeaseRenewer, RulesResources, RulesRunner,
+    RulesSettings, Runners, SavedRulesRunner,
 };
 pub use saved_rules::{NewRule, SAVED_RULES_FILE, SavedRule, name_taken, signal_named};
 pub use search::StoredRecords;

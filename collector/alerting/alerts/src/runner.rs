@@ -7,6 +7,7 @@
 //! show that state and save it, and the next one continues from it as after a restart.
 
 mod leadership;
+mod lease;
 mod published;
 mod saved;
 mod watcher;
@@ -33,6 +34,7 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
 pub use leadership::{Leadership, LeadershipResources};
+pub use lease::{Lease, LeaseDocument, LeaseRenewer};
 pub use saved::SavedRulesRunner;
 pub use watcher::IncidentWatcher;
 

@@ -14,7 +14,7 @@ pub enum WriterError {
     Position(#[from] StateError),
     /// The write-ahead log is not the one that ClickHouse was filled from.
     #[error(
-        "ClickHouse has this collector's records up to position {committed}, but its write-ahead log ends at {log_next}, as after \
+        "ClickHouse has this collector's records up to position {committed}, but its data directory only up to {log_next}, as after \
          a restore; delete the file collector-id and the directory clickhouse in the data directory to start as a new collector"
     )]
     LogBehind {
@@ -23,6 +23,14 @@ pub enum WriterError {
         /// The log's next position.
         log_next: u64,
     },
+    /// A part cannot be read for a move.
+    #[error(
+        "cannot read a part to move it: {0}; run `outrigger data check`, or `outrigger data fetch` for parts that are in a bucket"
+    )]
+    Part(String),
+    /// The parts that were moved cannot be removed.
+    #[error("cannot remove the parts that were moved; repeat the command")]
+    Remove(#[from] record_store::StoreError),
 }
 
 impl WriterError {
@@ -31,7 +39,8 @@ impl WriterError {
         match self {
             WriterError::ClickHouse(error) => error.class(),
             WriterError::Position(error) => error.class(),
-            WriterError::LogBehind { .. } => ErrorClass::Corrupt,
+            WriterError::LogBehind { .. } | WriterError::Part(_) => ErrorClass::Corrupt,
+            WriterError::Remove(error) => error.class(),
         }
     }
 }

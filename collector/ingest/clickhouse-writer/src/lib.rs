@@ -1,21 +1,29 @@
-//! Moves log records and spans from the write-ahead log into ClickHouse, and keeps this collector's view of all collectors fresh.
+//! Moves log records, spans and samples into ClickHouse, and keeps this collector's view of all collectors fresh.
 //!
 //! Always true:
-//! - the log keeps a request until its records are in ClickHouse. While that is down, the log fills, and then senders are refused;
-//! - a commit is saved here before it is published, and a start publishes the saved one again. So no crash loses or repeats a record;
+//! - the log keeps a request until its data is in ClickHouse. While that is down, the log fills, and then senders are refused;
+//! - a commit is saved here before it is published, and a start publishes the saved one again. So no crash loses or repeats a record or a sample;
 //! - when a collector's records are overdue, the results of all collectors say so.
 //!
 //! Not done here: the tables and their SQL (`clickhouse-store`).
 //!
-//! Start at [`Writer::run`], then [`Presence::run`].
+//! Start at [`Writer::run`] and [`SampleWriter::run`], then [`Presence::run`]. [`Mover`] moves the parts that a collector stored before.
 
+mod attempts;
+mod descriptions;
 mod error;
 mod limits;
+mod mover;
 mod position_file;
 mod presence;
+mod sample_writer;
 mod writer;
 
+pub use attempts::WriterStats;
+pub use descriptions::Descriptions;
 pub use error::WriterError;
+pub use mover::{MoveProgress, Mover, is_moving};
 pub use position_file::has_written;
 pub use presence::Presence;
-pub use writer::{Writer, WriterResources, WriterStats};
+pub use sample_writer::{MetricSources, SampleWriter};
+pub use writer::{Writer, WriterResources};

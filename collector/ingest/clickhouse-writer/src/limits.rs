@@ -18,3 +18,11 @@ pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) const OVERDUE: Duration = Duration::from_secs(10);
 /// The longest saved commit.
 pub(crate) const COMMIT_BYTES_MAX: u64 = 1 << 20;
+/// Descriptions of metrics that are in use are published again, and all are read anew, this often.
+pub(crate) const DESCRIPTIONS_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The writer keeps a stored batch of samples in memory until queries find it in ClickHouse, and at most this long.
+pub(crate) const SHOWN_WITHIN: Duration = Duration::from_secs(10);
+/// A move commits after the part with which it has this many records. An interrupted one repeats what came after.
+pub(crate) const MOVE_STEP_RECORDS: u64 = 20_000_000;
+/// It encodes this many records at a time.
+pub(crate) const MOVE_SLICE_RECORDS: usize = 2_048;

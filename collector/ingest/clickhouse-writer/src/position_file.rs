@@ -4,11 +4,10 @@
 use crate::limits::COMMIT_BYTES_MAX;
 use basics::{Disk, StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 use clickhouse_store::Commit;
-use model::Signal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const DIR: &str = "clickhouse";
+pub(crate) const DIR: &str = "clickhouse";
 const FORMAT: StateFormat = StateFormat {
     magic: *b"ORCHWPOS",
     version: 1,
@@ -23,16 +22,16 @@ pub fn has_written(disk: &dyn Disk, data_dir: &Path) -> bool {
 
 pub(crate) struct PositionFile {
     file: StateFile,
-    path: PathBuf,
+    pub(crate) path: PathBuf,
 }
 
 impl PositionFile {
     /// Creates the directory of the file.
-    pub(crate) fn open(disk: Arc<dyn Disk>, data_dir: &Path, signal: Signal) -> Result<PositionFile, StateError> {
+    pub(crate) fn open(disk: Arc<dyn Disk>, data_dir: &Path, name: &str) -> Result<PositionFile, StateError> {
         let dir = data_dir.join(DIR);
         disk.create_dir_all(&dir).map_err(|source| StateError::Disk { action: "create", path: dir.clone(), source })?;
         sync_ancestors(&*disk, &dir)?;
-        let path = dir.join(signal.name());
+        let path = dir.join(name);
         Ok(PositionFile { file: StateFile::new(disk, path.clone(), FORMAT), path })
     }
 

@@ -1,14 +1,17 @@
 //! Tells the other collectors how far this one has come, and learns what they have stored.
 
+use crate::attempts::WriterStats;
 use crate::limits::{HEARTBEAT_INTERVAL, OVERDUE, REFRESH_INTERVAL};
-use crate::writer::WriterStats;
 use basics::{TenantName, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseError, ClickHouseStore, Client, Heartbeat};
 use engine::{Missing, MissingData};
 use model::CollectorId;
+use parking_lot::Mutex;
 use pipeline::Ingest;
 use service::Shutdown;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// This collector among the others.
 #[derive(Clone)]
@@ -27,6 +30,8 @@ pub struct Presence {
     pub writers: Vec<Arc<WriterStats>>,
     /// Gets the collectors whose records are overdue.
     pub missing: Arc<MissingData>,
+    /// The heartbeats that were last read, with that of this collector.
+    pub known: Arc<Mutex<Vec<Heartbeat>>>,
 }
 
 impl Presence {
@@ -47,7 +52,35 @@ impl Presence {
         self.heartbeat().publish(&self.client).await
     }
 
-    /// Repeats both until `shutdown`. Failures show in results.
+    /// Waits until the commits that were read cover all that any collector has acknowledged so far, or until it counts as overdue.
+    pub async fn catch_up(&self) {
+        let (now, end) = (self.ingest.now(), Instant::now() + OVERDUE + HEARTBEAT_INTERVAL);
+        let is_awaited = |other: &Heartbeat| other.complete_until < now && !self.is_overdue(other);
+        while Instant::now() < end && self.known.lock().iter().any(is_awaited) {
+            tokio::time::sleep(REFRESH_INTERVAL / 5).await;
+        }
+        self.report_overdue();
+        basics::ignore_error(self.refresh().await, "snapshots soon report that they are incomplete");
+    }
+
+    /// Reads the commits, and waits until the other collectors have done so too, unless they fail.
+    pub async fn spread(&self) {
+        let (refreshed, ()) =
+            tokio::join!(self.refresh(), tokio::time::sleep(2 * REFRESH_INTERVAL + Duration::from_millis(200)));
+        basics::ignore_error(refreshed, "snapshots soon report that they are incomplete");
+    }
+
+    /// Whether results report a collector as missing.
+    pub fn is_overdue(&self, collector: &Heartbeat) -> bool {
+        collector.complete_until < self.ingest.now().saturating_sub(OVERDUE)
+    }
+
+    /// Whether the data of this collector is overdue.
+    pub fn is_behind(&self) -> bool {
+        self.is_overdue(&self.heartbeat())
+    }
+
+    /// Refreshes and announces until `shutdown`. Failures show in results.
     pub async fn run(self, shutdown: Shutdown) {
         tokio::select! {
             () = shutdown.requested() => {}
@@ -82,24 +115,28 @@ impl Presence {
     }
 
     async fn keep_reporting_overdue(&self) {
-        let mut known: Vec<Heartbeat> = Vec::new();
         loop {
             if let Ok(all) = Heartbeat::read_all(&self.client).await {
+                let mut known = self.known.lock();
                 let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
                 gone.for_each(|old| self.missing.clear(Some(&old.name)));
-                known = all;
+                *known = all;
             }
-            known.retain(|other| other.collector != self.collector);
-            known.push(self.heartbeat());
-            let due = self.ingest.now().saturating_sub(OVERDUE);
-            for Heartbeat { name, complete_until, .. } in &known {
-                let since = Some(*complete_until).filter(|time| *time > Timestamp::MIN);
-                match *complete_until < due {
-                    true => self.missing.set(Missing { collector: Some(name.as_str().into()), since }),
-                    false => self.missing.clear(Some(name)),
-                }
-            }
+            self.report_overdue();
             tokio::time::sleep(HEARTBEAT_INTERVAL / 2).await;
+        }
+    }
+
+    fn report_overdue(&self) {
+        let mut known = self.known.lock();
+        known.retain(|other| other.collector != self.collector);
+        known.push(self.heartbeat());
+        for one in &*known {
+            let since = Some(one.complete_until).filter(|time| *time > Timestamp::MIN);
+            match self.is_overdue(one) {
+                true => self.missing.set(Missing { collector: Some(one.name.as_str().into()), since }),
+                false => self.missing.clear(Some(&one.name)),
+            }
         }
     }
 

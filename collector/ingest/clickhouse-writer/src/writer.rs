@@ -1,19 +1,19 @@
 //! The loop of one signal: gather requests, insert them, save the commit, publish it, and release the log.
 
+use crate::attempts::{Attempts, Stopped, WriterStats};
 use crate::error::WriterError;
-use crate::limits::{INSERT_INTERVAL, INSERT_SHARE_OF_BUDGET, LOG_INTERVAL, RETRY_PAUSE};
+use crate::limits::{INSERT_INTERVAL, INSERT_SHARE_OF_BUDGET};
 use crate::position_file::PositionFile;
-use basics::{Disk, Reservation, Timestamp, error_chain};
-use clickhouse_store::{Client, Commit, Insert, KnownStreams, Run, check_shards, committed_position, prepare};
+use basics::{Disk, Reservation, TenantId, Timestamp, error_chain};
+use clickhouse_store::{Client, Commit, Insert, KnownStreams, Run, committed_position};
 use model::{CollectorId, Signal};
-use pipeline::{Ingest, IngestError, RecordReader};
+use pipeline::{Ingest, IngestError, ReadRequest, RecordReader, limits::RETRY_WINDOW};
 use record_store::RecordStore;
 use service::Shutdown;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
-use std::time::Duration;
+use std::sync::atomic::Ordering::Relaxed;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, timeout_at};
 
@@ -28,22 +28,11 @@ pub struct WriterResources<'a> {
     pub data_dir: &'a Path,
 }
 
-/// The figures of a writer.
-#[derive(Debug)]
-pub struct WriterStats {
-    /// Its signal.
-    pub signal: Signal,
-    /// Records that it has made visible.
-    pub records: AtomicU64,
-    /// Attempts that have failed.
-    pub failures: AtomicU64,
-    complete_until: AtomicI64,
-}
-
 /// Stores the records of one signal.
 pub struct Writer {
     client: Client,
     ingest: Arc<Ingest>,
+    signal: Signal,
     collector: CollectorId,
     reader: RecordReader,
     file: PositionFile,
@@ -51,6 +40,8 @@ pub struct Writer {
     inherited: Commit,
     run: Run,
     streams: KnownStreams,
+    /// See [`Insert::deleted`].
+    deleted: Arc<[u64]>,
     stats: Arc<WriterStats>,
 }
 
@@ -67,24 +58,6 @@ struct Gathered {
     _memory: Option<Reservation>,
 }
 
-/// The collector stops while ClickHouse fails. What is left stays in the log.
-struct Stopped;
-
-/// The failures of one step.
-struct Attempts<'a> {
-    stats: &'a WriterStats,
-    shutdown: &'a Shutdown,
-    pause: Duration,
-    logged: Option<Instant>,
-}
-
-impl WriterStats {
-    /// All records that were acknowledged before this time are visible.
-    pub fn complete_until(&self) -> Timestamp {
-        Timestamp(self.complete_until.load(Relaxed))
-    }
-}
-
 impl Writer {
     /// Continues at the saved position. Without one it asks ClickHouse, which must then be reachable, and starts with the records
     /// that are neither there nor in the parts of `store`.
@@ -94,7 +67,7 @@ impl Writer {
         store: &RecordStore,
     ) -> Result<Writer, WriterError> {
         let (signal, collector, client) = (store.signal(), store.collector(), resources.client.clone());
-        let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, signal)?;
+        let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, signal.name())?;
         let (committed, inherited) = match file.read()? {
             Some(saved) => saved,
             None => (committed_position(&client, collector, signal).await?, Commit::default()),
@@ -107,11 +80,15 @@ impl Writer {
         file.write(position, &inherited)?;
         // When the waiting requests were received is unknown until they are read.
         let since = if position.max(log_first) == log_next { ingest.now() } else { Timestamp::MIN };
-        let (records, failures, complete_until) = (0.into(), 0.into(), since.0.into());
+        let hidden = |(_, tenant)| store.parts().snapshot(tenant).hidden().within(0..u64::MAX).to_vec();
+        let mut deleted = Vec::from_iter(ingest.tenants().all().into_iter().flat_map(hidden));
+        deleted.sort_unstable();
         Ok(Writer {
+            deleted: deleted.into(),
             reader: RecordReader::new(ingest.clone(), signal, position),
-            stats: Arc::new(WriterStats { signal, records, failures, complete_until }),
-            run: new_run(),
+            stats: Arc::new(WriterStats::new(signal.into(), since)),
+            run: Run::random(),
+            signal,
             streams: KnownStreams::default(),
             client,
             ingest,
@@ -124,6 +101,13 @@ impl Writer {
     /// The position of the write-ahead log before which ClickHouse has all records.
     pub fn position(&self) -> u64 {
         self.reader.position()
+    }
+
+    /// Fails if ClickHouse has later records of this collector, whose ids new ones would repeat.
+    pub async fn check_position(&self) -> Result<(), WriterError> {
+        let (committed, log_next) =
+            (committed_position(&self.client, self.collector, self.signal).await?, self.position());
+        if committed > log_next { Err(WriterError::LogBehind { committed, log_next }) } else { Ok(()) }
     }
 
     /// Its figures.
@@ -140,11 +124,15 @@ impl Writer {
     }
 
     async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), Stopped> {
-        self.publish(&self.inherited.clone(), shutdown).await?;
+        let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
+        while let Err(error) = self.check_position().await {
+            attempts.wait_after(error).await?;
+        }
+        attempts.publish(&self.inherited).await?;
         loop {
             let (began, is_stopping) = (Instant::now(), shutdown.is_requested());
-            let gathered = block_in_place(|| self.gather());
-            self.store(&gathered.insert, shutdown).await?;
+            let mut gathered = block_in_place(|| self.gather());
+            self.store(&mut gathered.insert, shutdown).await?;
             self.stats.records.fetch_add(gathered.records, Relaxed);
             self.stats.complete_until.fetch_max(gathered.complete_until.0, Relaxed);
             let Gathered { is_last, is_full, .. } = gathered;
@@ -158,13 +146,14 @@ impl Writer {
     }
 
     fn gather(&mut self) -> Gathered {
-        let (signal, budget) = (self.stats.signal, self.ingest.budget());
+        let (signal, budget) = (self.signal, self.ingest.budget());
         let (mut insert, mut memory) = (Insert::new(signal, self.collector), budget.try_reserve(0));
+        insert.deleted = self.deleted.clone();
         let (mut records, mut complete_until, mut is_last, mut is_full) = (0, Timestamp::MIN, false, false);
         while !is_full {
             let (now, was_replaying, position) =
                 (self.ingest.now(), self.ingest.is_replaying(), self.reader.position());
-            let new = match self.reader.read() {
+            let ReadRequest { records: new, hash } = match self.reader.read() {
                 Ok(Some(new)) => new,
                 // It has passed entries of other signals.
                 Ok(None) if self.reader.lag() > 0 && self.reader.position() > position => continue,
@@ -186,9 +175,15 @@ impl Writer {
             };
             let tenant = self.ingest.tenants().name_of(new.tenant).expect("a tenant is saved before its first request");
             complete_until = new.received;
+            // The process's own telemetry goes to no other collector.
+            let hash = hash.filter(|_| new.tenant != TenantId::SELF);
             let (resolved, _decoded) = new.resolve(signal);
-            insert.add(&tenant, &resolved, &self.ingest.retention().of_name(Some(&tenant)), &mut self.streams);
-            records += resolved.records.len() as u64;
+            let count = resolved.records.len() as u64;
+            insert.add(&tenant, resolved, &self.ingest.retention().of_name(Some(&tenant)), &mut self.streams);
+            // With other limits, another collector may have rejected some of its records.
+            hash.into_iter()
+                .for_each(|hash| insert.identify_request(&tenant, hash ^ u128::from(count), complete_until));
+            records += count;
             let is_reserved = memory.as_mut().is_some_and(|memory| memory.try_grow_to(insert.memory_bytes()));
             is_full = insert.is_full()
                 || !is_reserved
@@ -197,78 +192,33 @@ impl Writer {
         Gathered { insert, records, complete_until, is_last, is_full, _memory: memory }
     }
 
-    async fn store(&mut self, insert: &Insert, shutdown: &Shutdown) -> Result<(), Stopped> {
+    async fn store(&mut self, insert: &mut Insert, shutdown: &Shutdown) -> Result<(), Stopped> {
         let is_release_due = self.reader.is_release_due();
         if insert.is_empty() && !is_release_due {
             return Ok(());
         }
-        let mut attempts = Attempts::new(&self.stats, shutdown);
-        while !insert.is_empty() {
-            // While a shard is down, each attempt would leave unused rows on the others.
-            let ready = if attempts.logged.is_some() { check(&self.client).await } else { Ok(()) };
-            let sent = match ready {
-                Ok(()) => insert.send(&self.client, self.run).await.map_err(WriterError::from),
-                Err(error) => Err(error),
+        let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
+        loop {
+            let sent = async {
+                self.stats.retries.fetch_add(insert.drop_retries(&self.client, RETRY_WINDOW).await? as u64, Relaxed);
+                insert.send(&self.client, self.run).await
             };
-            let Err(error) = sent else { break };
-            self.run = new_run();
-            attempts.pause_after(&error).await?;
+            let Err(error) = sent.await else { break };
+            self.run = Run::random();
+            attempts.wait_after(error.into()).await?;
         }
         let (position, commit) = (self.reader.position(), insert.commit(self.run, self.reader.position()));
         while let Err(error) = block_in_place(|| self.file.write(position, &commit)) {
             attempts.pause_after(&error.into()).await?;
         }
-        if attempts.logged.is_some() {
+        attempts.publish(&commit).await?;
+        if attempts.has_failed() {
             // The tables may be new.
             self.streams = KnownStreams::default();
-            tracing::info!(signal = self.stats.signal.name(), "records are stored in ClickHouse again");
         }
-        self.publish(&commit, shutdown).await?;
         if let Some(Err(error)) = is_release_due.then(|| block_in_place(|| self.reader.release())) {
             tracing::warn!(error = error_chain(&error), "the write-ahead log could not be trimmed");
         }
         Ok(())
     }
-
-    async fn publish(&self, commit: &Commit, shutdown: &Shutdown) -> Result<(), Stopped> {
-        let mut attempts = Attempts::new(&self.stats, shutdown);
-        while let Err(error) = commit.publish(&self.client).await {
-            let cause = check(&self.client).await.err();
-            attempts.pause_after(&cause.unwrap_or(error.into())).await?;
-        }
-        Ok(())
-    }
-}
-
-impl<'a> Attempts<'a> {
-    fn new(stats: &'a WriterStats, shutdown: &'a Shutdown) -> Attempts<'a> {
-        Attempts { stats, shutdown, pause: RETRY_PAUSE.0, logged: None }
-    }
-
-    async fn pause_after(&mut self, error: &WriterError) -> Result<(), Stopped> {
-        self.stats.failures.fetch_add(1, Relaxed);
-        if self.logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL) {
-            self.logged = Some(Instant::now());
-            let (signal, error) = (self.stats.signal.name(), error_chain(error));
-            tracing::warn!(signal, error, "cannot store records in ClickHouse; they wait in the write-ahead log");
-        }
-        let jittered = self.pause.mul_f64(0.5 + f64::from(u8::from_le_bytes(random())) / 512.0);
-        self.pause = (2 * self.pause).min(RETRY_PAUSE.1);
-        timeout_at(Instant::now() + jittered, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))
-    }
-}
-
-async fn check(client: &Client) -> Result<(), WriterError> {
-    prepare(client).await?;
-    Ok(check_shards(client).await?)
-}
-
-fn new_run() -> Run {
-    Run(u64::from_le_bytes(random()))
-}
-
-fn random<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    service::fill_random(&mut bytes);
-    bytes
 }

@@ -183,8 +183,7 @@ impl StoreSchedule {
         };
         let figures = self.head.observe(memory_bytes, self.clock.monotonic(), sealing);
         let seal_bytes = memory_bytes + store.seal_overhead_bytes();
-        let is_awaited = log.is_holding_back(seal_bytes) || store.is_seal_awaited();
-        if sealing.is_due(&figures, is_awaited) && store.freeze() {
+        if sealing.is_due(&figures, log.is_holding_back(seal_bytes)) && store.freeze() {
             self.head = HeadHistory::default();
         }
     }

@@ -3,8 +3,8 @@
 use basics::Clock;
 use engine::Lifecycle;
 use live_series::limits::RECORD_EVERY;
-use live_series::{FamilyView, LateService, LimitReached, LiveSeries, Overflow, TwoWriters};
-use metric_store::{MetricDescription, MetricStore};
+use live_series::{LateService, LimitReached, LiveSeries, Overflow, TwoWriters};
+use metric_store::MetricStore;
 use parking_lot::Mutex;
 use pipeline::{LogConsumer, Telemetry};
 use record_store::RecordStore;
@@ -21,8 +21,6 @@ const PART_COST_BYTES: u64 = 256 * basics::KIB;
 const SERIES_COST_BYTES: u64 = 256;
 /// How often stale series leave the table of newest values.
 const EVICT_INTERVAL: Duration = Duration::from_secs(20);
-/// How often other collectors are told of new types, units and help texts of metrics.
-const DESCRIBE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A store that is sealed, merged and expired in the background.
 pub trait MaintainedStore: Send + Sync {
@@ -43,11 +41,6 @@ pub trait MaintainedStore: Send + Sync {
 
     /// Ends the active head so that it can be sealed. False when there is nothing to seal, or a frozen head is waiting.
     fn freeze(&self) -> bool;
-
-    /// True when other collectors can get some data of its head only as parts.
-    fn is_seal_awaited(&self) -> bool {
-        false
-    }
 
     /// True when its head holds data that is not in the write-ahead log. It is then sealed at a stop.
     fn has_unlogged_data(&self) -> bool {
@@ -97,7 +90,6 @@ pub struct MaintainedMetrics {
 struct MetricTasks {
     derive_at: Duration,
     evict_at: Duration,
-    describe_at: Duration,
     /// The count of refused series that was last logged.
     refused_series: u64,
     /// The series in the table of newest values after the last eviction. Counting them in each round would wait for scrapes.
@@ -112,8 +104,8 @@ impl MaintainedMetrics {
         log: LogConsumer,
         clock: Arc<dyn Clock>,
     ) -> MaintainedMetrics {
-        let (evict_at, describe_at) = (Duration::ZERO, Duration::ZERO);
-        let tasks = MetricTasks { derive_at: RECORD_EVERY, evict_at, describe_at, refused_series: 0, newest_series: 0 };
+        let tasks =
+            MetricTasks { derive_at: RECORD_EVERY, evict_at: Duration::ZERO, refused_series: 0, newest_series: 0 };
         MaintainedMetrics { fleet, history, log, clock, tasks: Mutex::new(tasks) }
     }
 }
@@ -147,10 +139,6 @@ impl MaintainedStore for MaintainedMetrics {
         self.fleet.freeze(|next, newest| self.history.freeze(next, newest))
     }
 
-    fn is_seal_awaited(&self) -> bool {
-        self.history.is_seal_awaited()
-    }
-
     /// Rules and the process itself write samples directly.
     fn has_unlogged_data(&self) -> bool {
         true
@@ -182,20 +170,11 @@ impl MaintainedStore for MaintainedMetrics {
                 );
             }
         }
-        if now >= tasks.describe_at {
-            tasks.describe_at = now + DESCRIBE_INTERVAL;
-            let of_tenant = |(tenant, families): (_, Vec<_>)| (tenant, families.into_iter().map(description).collect());
-            self.history.describe(|| self.fleet.own_families().into_iter().map(of_tenant).collect());
-        }
         if now >= tasks.derive_at && !self.is_replaying() {
             tasks.derive_at = now + RECORD_EVERY;
             self.fleet.record_own(self.clock.now(), |tenant, work| self.history.write(tenant, |sink| work(sink)));
         }
     }
-}
-
-fn description(FamilyView { name, kind, unit, help }: FamilyView) -> MetricDescription {
-    MetricDescription { name, kind: kind.into(), unit, help }
 }
 
 fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {

@@ -69,7 +69,7 @@ pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
 pub use series_limit::SeriesVerdict;
 pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
-pub use writer::{PeerEntry, PeerEntryError, PeerWriter, RecordReader, ReplayReport, StoreWriter};
+pub use writer::{ReadRequest, RecordReader, ReplayReport, StoreWriter};
 
 #[doc(hidden)]
 pub mod fuzz {

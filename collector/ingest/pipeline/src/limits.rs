@@ -108,8 +108,6 @@ pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Most retries that wait for the response to a request that is still being written; further ones are refused with a
 /// retry hint.
 pub const RETRY_WAITERS_MAX: usize = 64;
-/// Most own requests that wait to be hidden because another collector has stored them too. Further ones are shown twice.
-pub const SECOND_COPIES_MAX: usize = 16_384;
 
 const _: () = assert!(READERS_EIGHTHS_OF_LOG + 8 / SEAL_SHARE_OF_LOG < 8 - 8 / LAST_SHARE_OF_LOG);
 const _: () = assert!(RECORDS_MAX <= 1 << 20);

@@ -13,16 +13,12 @@
 //! answered, and the store writer, which reaches them after the replay, asks [`Retries::is_repeat`] whether they are
 //! retries. The entry is marked as doubtful, so the next replay asks too.
 //!
-//! With a bucket, the requests of the other collectors are known too ([`peers`]).
-//!
 //! Start at [`Retries::begin`].
 
 mod file;
-mod peers;
 
 pub(crate) use file::RetriesFile;
 pub use file::fuzz_retries;
-pub(crate) use peers::PeerOrder;
 
 use crate::admission::Receipt;
 use crate::entry::{IngestEntry, entry_kind};
@@ -31,7 +27,6 @@ use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RET
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
 use parking_lot::{Mutex, MutexGuard};
-use peers::PeerRequests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
@@ -107,7 +102,7 @@ pub(crate) struct Waiter {
 pub(crate) enum RetryStatus {
     /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
     First { done: Done, is_doubtful: bool },
-    /// It is a retry, and this was the original answer. `position` is that of the original, or 0 if a peer has published it.
+    /// It is a retry, and this was the original answer. `position` is that of the original.
     Answered { done: Done, receipt: Receipt, position: u64 },
     /// The original is being written; `done` will be called with its response.
     Waits,
@@ -120,7 +115,6 @@ struct RetryState {
     /// Requests that are being written, with the retries that wait for them.
     begun: BTreeMap<RequestKey, Vec<Waiter>>,
     own: RecentRequests,
-    peers: PeerRequests,
     /// Positions of entries that repeat another one. The next replay skips them.
     repeats: BTreeSet<u64>,
     /// The entries of the previous run are not all replayed yet.
@@ -133,8 +127,6 @@ struct RecentRequests {
     known: BTreeMap<RequestKey, KnownRequest>,
     /// The same, ordered by age.
     by_time: BTreeSet<(Timestamp, RequestKey)>,
-    /// The keys of the requests that this process has masked, by the keys of their masked forms.
-    by_masked_key: BTreeMap<RequestKey, RequestKey>,
     message_bytes: usize,
 }
 
@@ -259,15 +251,13 @@ impl RetryState {
             return RetryStatus::Waits;
         }
         let position = self.own.known.get(&key).map_or(0, |known| known.position);
-        match self.own.receipt(key, now).or_else(|| self.peers.receipt(key, now)) {
+        match self.own.receipt(key, now) {
             Some(receipt) => RetryStatus::Answered { done: waiter.done, receipt: receipt.clone(), position },
             None => RetryStatus::First { done: waiter.done, is_doubtful: self.is_replaying },
         }
     }
 
     fn remember(&mut self, key: RequestKey, new: KnownRequest) {
-        // A peer's entry may have arrived while this one was written or replayed.
-        self.peers.compare(new.masked_key.as_deref().copied().unwrap_or(key), &new);
         self.own.remember(key, new);
     }
 
@@ -279,11 +269,6 @@ impl RetryState {
 impl RecentRequests {
     fn receipt(&self, key: RequestKey, now: Timestamp) -> Option<&Receipt> {
         self.known.get(&key).filter(|known| known.is_within_reach(now)).map(|known| &known.receipt)
-    }
-
-    /// Finds a request by the key of its entry, which is that of its masked form if it has one.
-    fn by_logged_key(&self, key: RequestKey) -> Option<&KnownRequest> {
-        self.known.get(self.by_masked_key.get(&key).unwrap_or(&key))
     }
 
     fn has_earlier(&self, key: RequestKey, position: u64, received_at: Timestamp) -> bool {
@@ -309,7 +294,6 @@ impl RecentRequests {
             self.remove(key);
         }
         self.by_time.insert((new.received_at, key));
-        self.by_masked_key.extend(new.masked_key.as_deref().map(|masked_key| (*masked_key, key)));
         self.message_bytes += message_bytes;
         self.known.insert(key, new);
     }
@@ -330,9 +314,6 @@ impl RecentRequests {
         let Some(known) = self.known.remove(&key) else { return };
         self.by_time.remove(&(known.received_at, key));
         self.message_bytes -= known.receipt.message.len();
-        if let Some(masked_key) = known.masked_key {
-            self.by_masked_key.remove(&masked_key);
-        }
     }
 }
 

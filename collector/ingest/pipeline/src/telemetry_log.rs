@@ -198,7 +198,7 @@ impl TelemetryLog {
     }
 
     /// The store writer has handled every entry before this position.
-    pub(crate) fn stored(&self) -> u64 {
+    pub fn stored(&self) -> u64 {
         self.positions().stored
     }
 

@@ -2,13 +2,11 @@
 //! requests.
 
 mod counter;
-mod peer;
 mod records;
 mod spill;
 mod unpack;
 
-pub use peer::{PeerEntry, PeerEntryError, PeerWriter};
-pub use records::RecordReader;
+pub use records::{ReadRequest, RecordReader};
 
 use crate::admission::Ingest;
 use crate::entry::{IngestEntry, SeriesNote, signal_of};
@@ -179,7 +177,8 @@ impl StoreWriter {
         }
         replay.store();
         drop(reader);
-        if let Some(RecordCounter { fleet, history }) = &self.counter {
+        if let Some(counter @ RecordCounter { fleet, history }) = &self.counter {
+            counter.reach(u64::MAX);
             fleet.end_replay(self.log.clock.now(), |tenant, write| history.write(tenant, |sink| write(sink)));
         }
         if let Some(spill) = replay.spill.take() {
@@ -189,7 +188,7 @@ impl StoreWriter {
         for route in &self.routes {
             match &route.destination {
                 Destination::Records(store) => store.set_replaying(false),
-                Destination::Metrics { history, .. } => history.set_replaying(false),
+                Destination::Metrics { .. } => {}
             }
         }
         self.log.retries.set_replaying(false);
@@ -277,6 +276,7 @@ impl StoreWriter {
         tests::panic_at_poison(position);
         let mut entry =
             HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
+        self.counter.iter().filter(|_| origin == Origin::Replay).for_each(|counter| counter.reach(position));
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
         let copies = self.span_copies.as_ref().filter(|_| signal == Telemetry::Spans);
         if let (Destination::Records(store), Some(counter)) = (&route.destination, counter)

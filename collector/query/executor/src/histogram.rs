@@ -1,14 +1,13 @@
 //! How many records match, by time and level.
 
-use crate::pipeline::all_fields_of_filter;
 use crate::rollups::{self, CountedGroups};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::limits::BUCKETS_MAX;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
-use model::{Filter, Level, Severity, TimeRange, TimeStep};
-use record_store::{RecordColumns, Snapshot};
+use model::{Field, Filter, Level, Severity, TimeRange, TimeStep};
+use record_store::{RecordColumns, Snapshot, TimeSlots};
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -70,7 +69,7 @@ pub fn histogram(
     let grid = Grid::new(request.range, request.bucket)?;
     let mut total = BucketCounts::new(&grid);
     let mut scanned = 0;
-    let from_rollups = take_rollups(&mut scan, &request.filter, &grid, guard).iter().try_for_each(|part| {
+    let from_rollups = take_rollups(&mut scan, request.bucket, &grid, guard).iter().try_for_each(|part| {
         scanned += total.add_rollup(part, scan.compiled(), guard)?;
         Ok(())
     });
@@ -105,10 +104,9 @@ impl HistogramResult {
 }
 
 /// Removes from the scan the row groups whose rollups answer the filter and fit the buckets.
-fn take_rollups(scan: &mut Scan, filter: &Filter, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
-    let Some(fields) = all_fields_of_filter(filter) else { return Vec::new() };
+fn take_rollups(scan: &mut Scan, step: TimeStep, grid: &Grid, guard: &QueryGuard) -> Vec<CountedGroups> {
     let is_one = |times: TimeRange| grid.index_of(times.start.0) == grid.index_of(times.end.0.saturating_sub(1));
-    rollups::take(scan, &fields, is_one, guard)
+    rollups::take(scan, &[Field::Level], (&TimeSlots::of_steps(&[step]), is_one), guard)
 }
 
 /// The counts of one worker.

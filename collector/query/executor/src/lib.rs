@@ -42,7 +42,7 @@ pub use arrivals::{ArrivalCursor, Sequences};
 pub use context::{ContextRequest, ContextResult, context};
 pub use export::{ExportEnd, ExportRequest, ExportResult, ExportRow, export};
 pub use fields::{FieldFacts, FieldsRequest, FieldsResult, fields};
-pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
+pub use filter::{CutShort, Fetches, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use histogram::{HistogramBucket, HistogramRequest, HistogramResult, histogram};
 pub use limits::{SPANSET_SPANS_MAX, TRACE_SERIES_MAX};
 pub use lines::{

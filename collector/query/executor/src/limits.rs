@@ -76,3 +76,7 @@ pub(crate) const PAGE_BYTES: std::ops::RangeInclusive<u64> = 128 << 10..=8 << 20
 pub(crate) const PAGE_MEMORY_PER_BYTE: u64 = 4;
 /// Most pages that a scan keeps in memory. It fetches an earlier one again if it needs that.
 pub(crate) const FETCHED_PAGES_MAX: usize = 4;
+/// The longest response of a database with counts. With more groups, the records are fetched instead.
+pub(crate) const COUNTS_BYTES_MAX: u64 = 64 << 20;
+/// Such a response and its decoded form take about this many times its size.
+pub(crate) const COUNTS_MEMORY_PER_BYTE: u64 = 4;

@@ -25,7 +25,7 @@ use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange, TimeStep};
-use record_store::{RecordColumns, Snapshot};
+use record_store::{RecordColumns, Snapshot, TimeSlots};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use tally::NewestRecord;
@@ -97,9 +97,11 @@ pub fn patterns(
 ) -> Result<PatternsResult, QueryError> {
     let grid = Grid::new(request.range, request.bucket)?;
     let bucket_of = |time| grid.index_of(time);
-    let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, only: None };
+    let (slots, one_slot) = (&TimeSlots::of_steps(&[request.bucket]), TimeSlots::ONE);
+    let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, slots, only: None };
     let is_one_pass = grid.count() <= TREND_BUCKETS_AT_ONCE;
-    let grouping = if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), ..by_bucket } };
+    let grouping =
+        if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), slots: &one_slot, ..by_bucket } };
     let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let (counted, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
     let mut shown = join_patterns(counted, guard);

@@ -5,24 +5,36 @@
 //! groups counted this way are removed from the sources. Those at the edge of the window, partly deleted, or without a
 //! rollup are read.
 //!
+//! A database counts its records on request, and its groups take the same form.
+//!
 //! Start at [`take`].
 
+use crate::pipeline::all_fields_of_filter;
 use crate::scan::Scan;
 use basics::Reservation;
 use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
 use filter::limits::SLICE_RECORDS;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
-use record_store::RecordColumns;
+use record_store::{CountedBatch, RecordColumns, SpanCounts, TimeSlots};
 use std::sync::Arc;
 
-/// Some row groups of a part, counted.
+/// Some row groups of a part, or some records of a database, counted.
 #[derive(Debug)]
 pub(crate) struct CountedGroups {
-    rollup: Arc<Option<Rollup>>,
-    /// The numbers of its pieces.
-    pieces: Vec<usize>,
-    _memory: Reservation,
+    rows: CountedRows,
+    _memory: Option<Reservation>,
+}
+
+/// A row, and its number of records.
+type RowCount = (u32, u32);
+
+#[derive(Debug)]
+enum CountedRows {
+    /// A rollup, and the numbers of its pieces.
+    Stored(Arc<Option<Rollup>>, Vec<usize>),
+    /// Rows that all match, and the times of their counts, ascending.
+    Fetched(Box<Batch>, Vec<(TimeRange, RowCount)>),
 }
 
 /// The counts of one time slot.
@@ -37,9 +49,37 @@ pub(crate) struct CountedSlot<'a> {
 #[derive(Debug)]
 pub(crate) struct MatchingRows(Vec<bool>);
 
-/// Removes from a scan the row groups whose rollups have these fields. Their records are within the scan's range and,
-/// if there are time buckets, each slot is within one bucket: `is_one` says whether such times may be counted together.
+/// Removes from a scan the records that can be counted by `fields` without reading them. `is_one` says whether times may be counted
+/// together; it holds for those within one of `slots`.
 pub(crate) fn take(
+    scan: &mut Scan,
+    fields: &[Field],
+    (slots, is_one): (&TimeSlots, impl Fn(TimeRange) -> bool),
+    guard: &QueryGuard,
+) -> Vec<CountedGroups> {
+    let of_filter = all_fields_of_filter(scan.own_filter());
+    let mut taken = of_filter.map_or_else(Vec::new, |more| take_stored(scan, &[fields, &more].concat(), is_one, guard));
+    if let Some((counts, memory)) = scan.sources.take_counts((fields, slots, SpanCounts::Plain), guard) {
+        let mut memory = Some(memory);
+        taken.extend(
+            counts.batches.into_iter().map(|batch| CountedGroups { rows: fetched(batch), _memory: memory.take() }),
+        );
+    }
+    taken
+}
+
+fn fetched(CountedBatch { records, groups }: CountedBatch) -> CountedRows {
+    let mut counts = Vec::new();
+    for (row, slot) in (0..).zip(&groups).flat_map(|(row, group)| group.slots.iter().map(move |slot| (row, slot))) {
+        let rests = (0..slot.records).step_by(u32::MAX as usize).map(|counted| slot.records - counted);
+        counts.extend(rests.map(|rest| (slot.times, (row, u32::try_from(rest).unwrap_or(u32::MAX)))));
+    }
+    counts.sort_by_key(|(times, _)| times.start);
+    CountedRows::Fetched(Box::new(records), counts)
+}
+
+/// Removes the row groups whose rollups have these fields, and whose records are within the scan's range.
+fn take_stored(
     scan: &mut Scan,
     fields: &[Field],
     is_one: impl Fn(TimeRange) -> bool,
@@ -76,7 +116,7 @@ pub(crate) fn take(
             }
         }
         if !pieces.is_empty() {
-            taken.push(CountedGroups { rollup, pieces, _memory: memory });
+            taken.push(CountedGroups { rows: CountedRows::Stored(rollup, pieces), _memory: Some(memory) });
         }
         numbers
     });
@@ -125,25 +165,38 @@ fn rollup_of(part: &Part, fields: &[Field], mut is_of_streams: bool) -> Option<A
 }
 
 impl CountedGroups {
-    fn rollup(&self) -> &Rollup {
-        (*self.rollup).as_ref().expect("only rollups that are there are taken")
-    }
-
     /// The rows, as columns of a batch.
     pub(crate) fn columns(&self) -> RecordColumns<'_> {
-        RecordColumns::of(self.rollup().batch())
+        RecordColumns::of(match &self.rows {
+            CountedRows::Stored(rollup, _) => present(rollup).batch(),
+            CountedRows::Fetched(batch, _) => batch,
+        })
     }
 
     /// The records by time, oldest first.
-    pub(crate) fn slots(&self) -> impl Iterator<Item = CountedSlot<'_>> {
-        let slots = self.pieces.iter().flat_map(|number| self.rollup().pieces()[*number].slots.iter().flatten());
-        slots.map(|slot| CountedSlot { times: slot.times, counts: &slot.counts })
+    pub(crate) fn slots(&self) -> Box<dyn Iterator<Item = CountedSlot<'_>> + '_> {
+        match &self.rows {
+            CountedRows::Stored(rollup, pieces) => {
+                let slots = pieces.iter().flat_map(|number| present(rollup).pieces()[*number].slots.iter().flatten());
+                Box::new(slots.map(|slot| CountedSlot { times: slot.times, counts: &slot.counts }))
+            }
+            CountedRows::Fetched(_, counts) => Box::new(
+                counts.iter().map(|(times, count)| CountedSlot { times: *times, counts: std::slice::from_ref(count) }),
+            ),
+        }
     }
 
     /// Applies the filter to each row.
     pub(crate) fn matching(&self, compiled: &CompiledFilter, guard: &QueryGuard) -> Result<MatchingRows, Stop> {
-        matching_rows(self.rollup().batch(), compiled, guard).map(MatchingRows)
+        match &self.rows {
+            CountedRows::Stored(rollup, _) => matching_rows(present(rollup).batch(), compiled, guard).map(MatchingRows),
+            CountedRows::Fetched(batch, _) => Ok(MatchingRows(vec![true; batch.len()])),
+        }
     }
+}
+
+fn present(rollup: &Option<Rollup>) -> &Rollup {
+    rollup.as_ref().expect("only rollups that are there are taken")
 }
 
 /// Whether each row of a rollup or a summary matches.

@@ -31,7 +31,7 @@ use basics::Reservation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, SharedVerdicts, Stop};
 use model::{Environment, Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
-use record_store::Snapshot;
+use record_store::{Counts, Snapshot, SpanCounts, TimeSlots};
 
 /// A filter and the sources that may hold its matches.
 #[derive(Debug)]
@@ -88,9 +88,7 @@ pub fn scan_all<A: ParallelAccumulator>(
     guard: &QueryGuard,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanResult<A::Output>, QueryError> {
-    let scan = Scan::new(snapshot, filter, window.into(), guard)?;
-    let (outputs, Progress { scanned, stop, memory, .. }) = scan.in_any_order(guard, make)?;
-    Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
+    Scan::new(snapshot, filter, window.into(), guard)?.read_all(guard, make)
 }
 
 impl Scan {
@@ -121,6 +119,26 @@ impl Scan {
     /// A scan that matches every record of a range.
     pub fn unfiltered(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Scan {
         Scan::new(snapshot, &Filter::All, Window::of(range), guard).expect("a filter without conditions compiles")
+    }
+
+    /// Like [`scan_all`], for the records that are left in this scan.
+    pub fn read_all<A: ParallelAccumulator>(
+        self,
+        guard: &QueryGuard,
+        make: impl Fn() -> Result<A, QueryError> + Sync,
+    ) -> Result<ScanResult<A::Output>, QueryError> {
+        let (outputs, Progress { scanned, stop, memory, .. }) = self.in_any_order(guard, make)?;
+        Ok(ScanResult { outputs, scanned, cut_short: self.cut_short(stop)?, work: self.sources.work(), memory })
+    }
+
+    /// Has a database count the matches that it can, by fields, time slots and the figures of spans. The scan then reads only its other
+    /// records, and does not include these in `scanned`. `None` without a database, or if it has counted nothing.
+    pub fn take_counts(
+        &mut self,
+        grouping: (&[model::Field], &TimeSlots, SpanCounts),
+        guard: &QueryGuard,
+    ) -> Option<(Counts, Reservation)> {
+        self.sources.take_counts(grouping, guard)
     }
 
     /// Why some source could not be read, if so.

@@ -8,12 +8,11 @@
 //!
 //! Start at [`scan_with_summaries`].
 
-use crate::scan::{ParallelAccumulator, Progress, Scan, ScanResult, Window};
+use crate::scan::{ParallelAccumulator, Progress, Scan, ScanResult};
 use basics::Reservation;
 use engine::{Part, PieceSummary};
 use filter::{QueryError, QueryGuard, Stop};
-use model::{Environment, Filter, Stream, TimeRange};
-use record_store::Snapshot;
+use model::{Environment, Stream, TimeRange};
 use std::sync::Arc;
 
 /// A piece of a part that has a summary. Cheap to clone; it can be read as long as the snapshot is held.
@@ -82,19 +81,16 @@ impl SummarizedPiece {
     }
 }
 
-/// Like [`scan_all`](crate::scan::scan_all), but first offers each summarized piece to `accept`, on the caller's thread.
+/// Like [`Scan::read_all`], but first offers each summarized piece to `accept`, on the caller's thread.
 ///
 /// The records of an accepted piece count as scanned and reach no accumulator. `accept` must keep nothing of a piece
 /// that it declines. When it fails, nothing is scanned: the result is cut short and has no outputs.
 pub fn scan_with_summaries<A: ParallelAccumulator>(
-    snapshot: &Snapshot,
-    filter: &Filter,
-    window: impl Into<Window>,
+    mut scan: Scan,
     guard: &QueryGuard,
     mut accept: impl FnMut(&SummarizedPiece) -> Result<bool, Stop>,
     make: impl Fn() -> Result<A, QueryError> + Sync,
 ) -> Result<ScanResult<A::Output>, QueryError> {
-    let mut scan = Scan::new(snapshot, filter, window.into(), guard)?;
     let taken = take(&mut scan, guard, &mut accept);
     let (outputs, read) = match taken.stop {
         None => scan.in_any_order(guard, make)?,

@@ -27,6 +27,8 @@ pub struct QueryGuard {
     work: Cell<usize>,
     /// When this thread last yielded to others.
     let_others: Cell<Duration>,
+    /// Shared with the guards that are made from this one.
+    fetches: Arc<parking_lot::Mutex<Fetches>>,
 }
 
 /// Why a query stops before its end.
@@ -44,9 +46,38 @@ impl record_store::FetchWatch for QueryGuard {
     fn time_left(&self) -> Option<Duration> {
         self.check().ok().map(|()| self.deadline.saturating_sub(self.clock.monotonic()))
     }
+
+    fn note_fetch(&self, sql: &str, rows: u64, bytes: u64) {
+        let mut all = self.fetches.lock();
+        (all.rows, all.bytes, all.count) = (all.rows + rows, all.bytes + bytes, all.count + 1);
+        let is_full = all.statements.len() >= crate::limits::EXPLAINED_STATEMENTS_MAX;
+        match all.statements.iter_mut().find(|(known, _)| known == sql) {
+            Some((_, of_statement)) => *of_statement += rows,
+            None if is_full => {}
+            None => all.statements.push((sql.to_owned(), rows)),
+        }
+    }
+}
+
+/// What a query has fetched from a database.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Fetches {
+    /// How many statements it has run.
+    pub count: u64,
+    /// The rows that they returned.
+    pub rows: u64,
+    /// The size of those.
+    pub bytes: u64,
+    /// The SQL of the first distinct statements, each with its rows.
+    pub statements: Vec<(String, u64)>,
 }
 
 impl QueryGuard {
+    /// What the query has fetched from a database so far.
+    pub fn fetches(&self) -> Fetches {
+        self.fetches.lock().clone()
+    }
+
     /// The time of day.
     pub fn now(&self) -> basics::Timestamp {
         self.clock.now()
@@ -71,6 +102,7 @@ impl QueryGuard {
             slice_records: SLICE_RECORDS,
             groups_per_worker: GROUPS_PER_WORKER,
             work: Cell::new(0),
+            fetches: Arc::default(),
             let_others: Cell::default(),
         }
     }
@@ -140,6 +172,7 @@ impl QueryGuard {
             groups_per_worker: self.groups_per_worker,
             work: Cell::new(0),
             let_others: Cell::default(),
+            fetches: self.fetches.clone(),
         }
     }
 

@@ -59,7 +59,7 @@ pub use body_path::{json_fields, logfmt_fields, other_body_value, value_at_path}
 pub use compiled::CompiledFilter;
 pub use cut_short::CutShort;
 pub use error::QueryError;
-pub use guard::{QueryGuard, Stop};
+pub use guard::{Fetches, QueryGuard, Stop};
 pub use index::{SharedVerdicts, variable_keys};
 pub use number::Number;
 pub use regex::compile as compile_regex;

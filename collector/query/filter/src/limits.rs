@@ -50,3 +50,5 @@ pub(crate) const AUTOMATON_BYTES_MAX: usize = 1 << 20;
 pub const OPEN_GROUPS_MAX: usize = 16;
 /// A scan uses at most one worker for this many row groups.
 pub(crate) const GROUPS_PER_WORKER: usize = 8;
+/// Most distinct statements of a query that are kept for its explanation.
+pub(crate) const EXPLAINED_STATEMENTS_MAX: usize = 24;

@@ -132,8 +132,11 @@ pub(crate) fn exceptions_since(
     let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
     for snapshot in snapshots {
         let has = |key: &str| Filter::Exists(Field::Attribute(key.into()));
-        // The reader finds the spans with events faster than a filter would.
-        let logged = (snapshot.signal() == Signal::Logs).then(|| Filter::Or(vec![has(KEYS[0]), has(KEYS[2])]));
+        let logged = match snapshot.signal() {
+            Signal::Logs => Some(Filter::Or(vec![has(KEYS[0]), has(KEYS[2])])),
+            // The reader finds the spans with events faster than a filter would, unless it must fetch them.
+            Signal::Spans => snapshot.external().map(|_| has(model::AddedAttribute::Events.key())),
+        };
         let conditions: Vec<Filter> =
             logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();
         let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };

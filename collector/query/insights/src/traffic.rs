@@ -1,4 +1,4 @@
-//! Counts the spans of a range by class: from the summaries of parts where possible, else by reading.
+//! Counts the spans of a range by class: from the summaries of parts or the counts of a database where possible, else by reading.
 //!
 //! Always true:
 //! - a summary that cannot be used is replaced by reading its spans, so it never changes a count;
@@ -12,12 +12,12 @@ pub(crate) use operations::OperationTables;
 
 use basics::Reservation;
 use executor::scanning::{
-    Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
+    Accumulator, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, Window, scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{Environment, Filter, ServiceNames, Stream, TimeRange};
+use model::{Environment, Field, Filter, RecordField, ServiceNames, Stream, TimeRange};
 use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
-use record_store::{RecordColumns, Snapshot};
+use record_store::{RecordColumns, Snapshot, SpanCounts, TimeSlots};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -121,7 +121,16 @@ impl Counter<'_> {
         let mut operations = of_service.clone().map(|filter| OperationTables::new(filter, snapshot));
         let filter = of_service.map_or_else(|| filter.clone(), |service| Filter::And(vec![service, filter.clone()]));
         traffic.counts.calls.begin_share(share);
-        let (mut pieces, mut stop) = (Vec::new(), None);
+        // A course has each span in the slot of its start.
+        let window = if matches!(wanted, Wanted::Courses(_) | Wanted::CoursesByPeer(_)) {
+            Window::of(range)
+        } else {
+            Window::overlapping(range)
+        };
+        let mut scan = Scan::new(snapshot, &filter, window, guard)?;
+        let (counted, mut stop) =
+            if share == Share::ALL { traffic.add_counted(&mut scan, wanted, guard) } else { (0, None) };
+        let mut pieces = Vec::new();
         let accept = |piece: &SummarizedPiece| {
             if !uses_summaries {
                 return Ok(false);
@@ -131,14 +140,8 @@ impl Counter<'_> {
             accepted.inspect_err(|error| stop = Some(*error))
         };
         let make = || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 });
-        // A course has each span in the slot of its start.
-        let window = if matches!(wanted, Wanted::Courses(_) | Wanted::CoursesByPeer(_)) {
-            Window::of(range)
-        } else {
-            Window::overlapping(range)
-        };
-        let scan = scan_with_summaries(snapshot, &filter, window, guard, accept, make)?;
-        traffic.scanned = traffic.scanned.max(scan.scanned);
+        let scan = scan_with_summaries(scan, guard, accept, make)?;
+        traffic.scanned = traffic.scanned.max(scan.scanned + counted);
         traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
         traffic.work = traffic.work.and(scan.work);
         let stopped = scan.cut_short.filter(|reason| matches!(reason, CutShort::Memory | CutShort::Deadline));
@@ -155,6 +158,37 @@ impl Counter<'_> {
 }
 
 impl Traffic {
+    /// Adds the spans that a database counts. Returns their number, and why the counts are incomplete.
+    fn add_counted(&mut self, scan: &mut Scan, wanted: Wanted<'_>, guard: &QueryGuard) -> (u64, Option<Stop>) {
+        let Counts { classifier, totals, courses, calls } = &mut self.counts;
+        let (slots, spans) = match wanted {
+            Wanted::Requests | Wanted::Operations(_) => (TimeSlots::ONE, SpanCounts::Classes),
+            Wanted::Calls => (TimeSlots::ONE, SpanCounts::Calls),
+            Wanted::Courses(width) | Wanted::CoursesByPeer(width) => {
+                (TimeSlots::Even { origin: 0, width }, SpanCounts::Courses)
+            }
+        };
+        let fields = Vec::from_iter(classifier.has_names().then_some(Field::Record(RecordField::Name)));
+        let Some((counts, _memory)) = scan.take_counts((&fields, &slots, spans), guard) else { return (0, None) };
+        let mut numbers = Vec::new();
+        for (columns, row, group) in counts.groups() {
+            let Some(class) = classifier.class_of_stored(&group.class, columns.body().value(row)) else {
+                return (0, Some(UNUSABLE_SUMMARY));
+            };
+            numbers.push(class);
+            for slot in &group.slots {
+                if spans == SpanCounts::Courses {
+                    courses.add_counted(class, slot)
+                } else {
+                    totals.add_counted(class, slot)
+                }
+                calls.add_unpaired((class, group.roles), &slot.durations, &classifier.classes);
+            }
+        }
+        counts.families.iter().for_each(|family| calls.add_family(family, &numbers, &classifier.classes));
+        (counts.records(), self.charge().err())
+    }
+
     /// Adds the tables of a piece. False when its spans must be read instead.
     fn add_piece(
         &mut self,

@@ -81,7 +81,7 @@ impl HttpService for Transport {
         let (begun, mut bytes) = (Instant::now(), Vec::new());
         let announced =
             head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
-        // Followers read ahead with a low limit, so this is common, and the body is not worth its transfer.
+        // The body is not worth its transfer.
         if announced.is_some_and(|announced: u64| announced > bytes_max) {
             return Err(too_large(bytes_max));
         }

@@ -1,14 +1,10 @@
-//! The bytes of log objects, states and deletes. They are drawn in docs/formats/bucket.md.
+//! The bytes of log objects and states. They are drawn in docs/formats/bucket.md.
 //!
 //! Always true: bytes from the bucket are untrusted. Decoding never panics, and allocates at most what the header announces.
 //!
 //! Start at [`LogObject`] and [`State`].
 
-mod delete;
 pub(crate) mod frame;
-
-pub use delete::{DELETE_BYTES_MAX, DeleteRequest, Deleted};
-pub use frame::plain_bytes;
 
 use crate::limits::{FENCES_MAX, SIDE_PATH_BYTES_MAX};
 use basics::{ByteReader, TenantId, TenantName, Timestamp};
@@ -18,7 +14,6 @@ use model::{CollectorId, Telemetry};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 use wal::NewEntry;
 
 const LOG_MAGIC: [u8; 8] = *b"ORBUCLOG";
@@ -51,7 +46,7 @@ pub struct StateName {
     pub run: u64,
 }
 
-/// One numbered object of a collector's log. The first object of each run has no entries and no samples.
+/// One numbered object of a collector's log. The first object of each run has no entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogObject {
     /// A random number that each process draws.
@@ -70,10 +65,6 @@ pub struct LogObject {
     pub positions: Range<u64>,
     /// The entries, by ascending position.
     pub entries: Vec<LogEntry>,
-    /// The sealed position of metrics on which the head of `samples` was begun.
-    pub samples_base: u64,
-    /// The changes of the head of metrics, which only `metric-store` reads.
-    pub samples: Bytes,
 }
 
 /// An entry of the write-ahead log.
@@ -100,28 +91,15 @@ pub struct State {
     pub first_log: u64,
     /// These manifests need no entry before this position.
     pub first_position: u64,
-    /// The tombstones of all inbox objects before this number are in these manifests.
+    /// Earlier versions passed deletes between collectors as inbox objects. Those before this number were applied, and are cleaned up.
     pub inbox_next: u64,
     /// Older parts are still being uploaded, and the manifests leave them out.
     pub is_partial: bool,
-    /// The collector that hosts this one after an adoption.
+    /// The collector that hosted this one, in earlier versions.
     pub adopter: Option<String>,
     /// The first log object of each recent run, ascending. These are never deleted, so an earlier run always finds its next
     /// number taken.
     pub fences: Vec<u64>,
-    /// How its stores expire data, in their order; `None` when it has not said so.
-    pub retention: Option<[Retention; 3]>,
-}
-
-/// How much a store keeps.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Retention {
-    /// For data that no rule matches.
-    pub usual: Duration,
-    /// For any data.
-    pub longest: Duration,
-    /// `u64::MAX` for no limit.
-    pub bytes_max: u64,
 }
 
 /// What one store has in parts.
@@ -159,7 +137,7 @@ impl LogObject {
         out.extend(self.collector.0.to_le_bytes());
         out.extend(self.written_at.0.to_le_bytes());
         out.push(u8::from(self.is_complete) * FLAG_COMPLETE + u8::from(self.is_last) * FLAG_LAST);
-        for number in [self.state.number, self.state.run, self.positions.start, self.positions.end, self.samples_base] {
+        for number in [self.state.number, self.state.run, self.positions.start, self.positions.end, 0] {
             out.extend(number.to_le_bytes());
         }
         put_count(&mut out, entries.len());
@@ -174,11 +152,10 @@ impl LogObject {
             pieces.push(header);
             pieces.extend(entry.slices.iter().map(|slice| &slice[..]));
         }
-        pieces.push(&self.samples);
         frame::wrap_pieces(LOG_MAGIC, &pieces)
     }
 
-    /// Decodes an object. Its entries and samples share one buffer of [`plain_bytes`].
+    /// Decodes an object. Its entries share one buffer.
     pub fn decode(bytes: &[u8]) -> Result<LogObject, FormatError> {
         let plain = frame::open(LOG_MAGIC, bytes)?;
         read_log_object(&plain).ok_or_else(|| damaged("its fields are inconsistent"))
@@ -222,9 +199,6 @@ impl State {
                 out.extend(crc.to_le_bytes());
             }
         }
-        for Retention { usual, longest, bytes_max } in self.retention.iter().flatten() {
-            out.extend([usual.as_secs(), longest.as_secs(), *bytes_max].map(u64::to_le_bytes).as_flattened());
-        }
         frame::wrap(STATE_MAGIC, &out)
     }
 
@@ -232,15 +206,6 @@ impl State {
     pub fn decode(bytes: &[u8]) -> Result<State, FormatError> {
         let plain = frame::open(STATE_MAGIC, bytes)?;
         read_state(&plain).ok_or_else(|| damaged("its fields are inconsistent"))
-    }
-}
-
-impl Retention {
-    /// True when it expires some data that `other` keeps. Fractions of a second are not published, and do not count.
-    pub fn is_shorter_than(&self, other: &Retention) -> bool {
-        self.usual.as_secs() < other.usual.as_secs()
-            || self.longest.as_secs() < other.longest.as_secs()
-            || self.bytes_max < other.bytes_max
     }
 }
 
@@ -261,7 +226,6 @@ impl SideFile {
 #[doc(hidden)]
 pub fn fuzz_objects(bytes: &[u8]) {
     drop((LogObject::decode(bytes), State::decode(bytes)));
-    delete::fuzz(bytes);
     let plain = Bytes::copy_from_slice(bytes);
     if let Some(object) = read_log_object(&plain) {
         assert_eq!(LogObject::decode(&object.encode()), Ok(object), "a valid log object reads back");
@@ -276,7 +240,8 @@ fn read_log_object(plain: &Bytes) -> Option<LogObject> {
     let (run, collector, written_at) = (input.u64()?, CollectorId(input.u32()?), Timestamp(input.i64()?));
     let flags = input.u8()?;
     let state = StateName { number: read_number(input)?, run: input.u64()? };
-    let (positions, samples_base) = (read_number(input)?..read_number(input)?, input.u64()?);
+    // Earlier versions put samples after the entries, and their base here.
+    let (positions, _) = (read_number(input)?..read_number(input)?, input.u64()?);
     let mut next = positions.start;
     let entries = read_list(input, |input| {
         let position = input.u64().filter(|position| (next..positions.end).contains(position))?;
@@ -292,8 +257,6 @@ fn read_log_object(plain: &Bytes) -> Option<LogObject> {
         is_last: flags & FLAG_LAST != 0,
         positions,
         entries,
-        samples_base,
-        samples: plain.slice_ref(input.rest()),
     })
 }
 
@@ -305,11 +268,8 @@ fn read_state(plain: &[u8]) -> Option<State> {
     let fences = read_list(input, read_number).filter(|fences| fences.len() <= FENCES_MAX)?;
     let tenants = read_list(input, read_tenant).filter(|tenants| are_distinct(tenants))?;
     let stores = [read_store(input)?, read_store(input)?, read_store(input)?];
-    let retention = match input.0.is_empty() {
-        true => None,
-        false => Some([read_retention(input)?, read_retention(input)?, read_retention(input)?]),
-    };
-    input.0.is_empty().then(|| State {
+    // Earlier versions put their retention here.
+    matches!(input.0.len(), 0 | 72).then(|| State {
         collector,
         tenants,
         stores,
@@ -319,13 +279,7 @@ fn read_state(plain: &[u8]) -> Option<State> {
         is_partial: flags & FLAG_PARTIAL != 0,
         adopter: (!adopter.is_empty()).then(|| adopter.to_owned()),
         fences,
-        retention,
     })
-}
-
-fn read_retention(input: &mut ByteReader<'_>) -> Option<Retention> {
-    let (usual, longest) = (Duration::from_secs(input.u64()?), Duration::from_secs(input.u64()?));
-    Some(Retention { usual, longest, bytes_max: input.u64()? })
 }
 
 /// A built-in tenant has its fixed id, and no other tenant has one of those.

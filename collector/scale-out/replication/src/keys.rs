@@ -114,11 +114,6 @@ impl Folder {
         self.own(Section::State, &format!("{}-{}", hex(name.number), hex(name.run)))
     }
 
-    /// An inbox object.
-    pub fn inbox(&self, number: u64) -> Key {
-        self.own(Section::Inbox, &hex(number))
-    }
-
     /// A file of a part.
     pub fn part_file(&self, signal: Telemetry, file: &RemoteFile) -> Key {
         self.own(Section::Files, &part_file_name(signal, file))

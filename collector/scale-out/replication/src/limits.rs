@@ -1,4 +1,4 @@
-//! Limits and intervals of publishing and following, and how they fit together.
+//! Limits and intervals of publishing and reading, and how they fit together.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -26,8 +26,6 @@ pub(crate) const WAITERS_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) const LOG_BYTES: u64 = 8 * MIB;
 /// It takes this many even when the memory budget is used up.
 pub(crate) const LOG_BYTES_MIN: u64 = 256 * KIB;
-/// The same for its samples.
-pub(crate) const SAMPLES_BYTES: usize = 4 << 20;
 /// Most log objects whose positions are remembered. Further ones are kept as long as the last of these.
 pub(crate) const KEPT_OBJECTS_MAX: usize = 65_536;
 /// Most runs whose first log object is kept. An older one is deleted like any other.
@@ -52,6 +50,11 @@ pub(crate) const CLEAN_UP_INTERVAL_MAX: Duration = Duration::from_secs(900);
 /// Metrics that were not sealed for this long are made to. With any ingestion they are sealed every ten minutes.
 pub(crate) const IDLE_SEAL_AFTER: Duration = Duration::from_secs(1_200);
 
+/// How often a read-only process looks for new states.
+pub(crate) const READ_INTERVAL: Duration = Duration::from_secs(5);
+/// Most collectors that it reads. Beyond that, results say that not all collectors are known.
+pub(crate) const READ_COLLECTORS_MAX: usize = 256;
+
 /// How often a watched collector's next log object is asked for.
 pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a forced adoption tries to be faster than a running collector.
@@ -63,5 +66,5 @@ pub(crate) const BLANK_ENTRIES_MAX: u64 = 1 << 24;
 /// Evicted files are fetched in pieces of this size.
 pub(crate) const FETCH_PIECE_BYTES: u64 = 8 * MIB;
 
-const _: () = assert!(LOG_BYTES + wal::limits::ENTRY_BYTES_MAX + 4 * SAMPLES_BYTES as u64 <= OBJECT_BYTES_MAX);
+const _: () = assert!(LOG_BYTES + wal::limits::ENTRY_BYTES_MAX <= OBJECT_BYTES_MAX);
 const _: () = assert!(3 * HEARTBEAT_INTERVAL.as_secs() <= SILENT_AFTER.as_secs());

@@ -23,7 +23,7 @@ pub(crate) use starts::{Start, Starts};
 pub use starts::{has_published, note_start_without_bucket, published_name};
 
 use crate::bucket_parts::BucketParts;
-use crate::format::{Retention, State, StateName, StoreState};
+use crate::format::{State, StateName, StoreState};
 use crate::keys::Folder;
 use crate::limits::{PUBLISH_RETRY_PAUSE, START_CHECK_TIME_MAX, WAITERS_CHECK_INTERVAL};
 use crate::published::find_end;
@@ -52,10 +52,6 @@ pub struct PublisherSettings {
     pub delete_after: Duration,
     /// The oldest published parts are evicted beyond this size.
     pub local_bytes_max: Option<u64>,
-    /// The collector that hosts this one after an adoption.
-    pub adopter: Option<String>,
-    /// How its stores expire data, in the order of [`Telemetry::ALL`].
-    pub retention: [Retention; 3],
 }
 
 /// The data directory that is published, and its open components.
@@ -128,7 +124,6 @@ struct Progress {
     owned_at: Duration,
     /// The same for the last one that left no entry behind.
     caught_up_at: Duration,
-    inbox_next: Option<u64>,
     part_bytes: u64,
     /// By [`Work`].
     problems: [Option<String>; 2],
@@ -138,7 +133,6 @@ struct Progress {
 struct Offer {
     stores: [StoreState; 3],
     first_position: u64,
-    inbox_next: u64,
     is_partial: bool,
 }
 
@@ -168,8 +162,6 @@ impl Publisher {
             store.read_through(Arc::new(BucketParts::new(cache.clone(), folder.clone(), signal)));
             settings.local_bytes_max.into_iter().for_each(|bytes| store.limit_local_bytes(bytes));
         }
-        data.metrics.record_changes();
-        data.metrics.set_replaying(data.ingest.is_replaying() && data.ingest.log().kept().end > data.metrics.sealed());
         let wake = Arc::new(Notify::new());
         let waker = wake.clone();
         let log = data.ingest.log().clone();
@@ -262,22 +254,6 @@ impl Publisher {
         let problem = progress.problems.iter().flatten().next().cloned();
         PublishStatus { problem, lag, log_bytes, part_bytes: progress.part_bytes, is_refusing }
     }
-
-    /// The state in force; `None` until this run has reached the bucket.
-    pub fn state(&self) -> Option<Arc<State>> {
-        self.0.progress().in_force.as_ref().map(|(_, state)| state.clone())
-    }
-
-    /// The first inbox object that is not applied yet; `None` until this run has reached the bucket.
-    pub fn inbox_next(&self) -> Option<u64> {
-        self.0.progress().inbox_next
-    }
-
-    /// Notes that the tombstones of all inbox objects before `next` are committed. The next state holds them, and says so.
-    pub fn note_inbox_applied(&self, next: u64) {
-        let mut progress = self.0.progress();
-        progress.inbox_next = progress.inbox_next.map(|known| known.max(next));
-    }
 }
 
 impl PublishedData {
@@ -337,8 +313,7 @@ impl Shared {
                 Work::Log => tracing::warn!(
                     collector,
                     error,
-                    "cannot publish to the bucket; new data stays in the write-ahead log until that is full, and other \
-                     collectors do not see it"
+                    "cannot publish to the bucket; new data stays in the write-ahead log until that is full"
                 ),
                 Work::Files => {
                     tracing::warn!(collector, error, "cannot update the parts in the bucket; they stay on this disk");

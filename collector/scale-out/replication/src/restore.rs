@@ -15,13 +15,13 @@ mod log;
 
 pub use fetch::{Fetched, evicted_parts, fetch};
 
-use crate::format::{LogObject, Retention, State, StateName};
-use crate::keys::{self, Folder, Section};
+use crate::format::{LogObject, State, StateName};
+use crate::keys::{self, Folder};
 use crate::limits::{FENCE_ATTEMPTS_MAX, HEARTBEAT_INTERVAL, SILENT_AFTER, WATCH_INTERVAL};
 use crate::published::{LogEnd, ReadError, find_end, read_log, read_side_file, read_state};
 use crate::publisher::{PublishError, Start, Starts, begin_run};
 use basics::{Clock, Disk, OpenMode, Timestamp};
-use bucket::{Bucket, Created, Key};
+use bucket::{Bucket, Created};
 use engine::StoreError;
 use engine::manifest::Manifest;
 use model::Telemetry;
@@ -45,11 +45,7 @@ pub struct Adoption<'a> {
     pub dir: &'a Path,
     /// The clock.
     pub clock: &'a dyn Clock,
-    /// The collector that will host it; `None` when the directory is to run as that collector.
-    pub adopter: Option<String>,
-    /// The retention that will apply, if it must not be shorter than the collector's own.
-    pub retention: Option<[Retention; 3]>,
-    /// Adopts it even while it runs, with a shorter retention, and without what is not in the bucket or cannot be read there.
+    /// Adopts it even while it runs, and without what is not in the bucket or cannot be read there.
     pub is_forced: bool,
 }
 
@@ -72,16 +68,6 @@ pub fn is_vacant(disk: &dyn Disk, dir: &Path) -> bool {
     disk.open(&dir.join(UNFINISHED_FILE), OpenMode::Read).is_ok() || data_dirs().all(is_absent)
 }
 
-/// Deletes all objects of a collector. Its publisher must have ended.
-pub async fn remove_folder(bucket: &Bucket, folder: &Folder) -> Result<(), PublishError> {
-    for section in Section::ALL {
-        let listed = bucket.list(&folder.section(section)).await?;
-        let keys: Vec<Key> = listed.iter().filter_map(|object| folder.object(section, &object.name)).collect();
-        bucket.delete(&keys).await?;
-    }
-    Ok(())
-}
-
 impl Adoption<'_> {
     /// Fences the collector and restores it. It blocks for the disk, and may watch the collector for a quarter of a minute.
     ///
@@ -99,18 +85,8 @@ impl Adoption<'_> {
                 known: if known.is_empty() { "none".to_owned() } else { known },
             });
         };
-        if let Some(signal) = self.expires_early(&end.state) {
-            if !self.is_forced {
-                return Err(PublishError::ShorterRetention { name, signal: signal.name() });
-            }
-            tracing::warn!(
-                collector = name,
-                signal = signal.name(),
-                "adopted data will expire earlier than on its original collector"
-            );
-        }
-        // A hosted collector takes no requests, so a machine of its own may take it back at any time.
-        let may_interrupt = self.is_forced || (end.state.adopter.is_some() && self.adopter.is_none());
+        // A collector that an earlier version hosted takes no requests, so it may be taken back at any time.
+        let may_interrupt = self.is_forced || end.state.adopter.is_some();
         if !may_interrupt && self.is_alive(&end).await? {
             return Err(PublishError::Alive { name });
         }
@@ -125,15 +101,6 @@ impl Adoption<'_> {
         let parts = end.state.stores.iter().map(|store| store.manifest.parts().len() as u64).sum();
         let (requests, lost_objects) = self.restore(&end).await?;
         Ok(Adopted { parts, requests, lost_since, lost_objects })
-    }
-
-    /// The first signal that would be kept for less than its owner says.
-    fn expires_early(&self, state: &State) -> Option<Telemetry> {
-        let pairs = self.retention?.into_iter().zip(state.retention?);
-        Telemetry::ALL
-            .into_iter()
-            .zip(pairs)
-            .find_map(|(signal, (new, old))| new.is_shorter_than(&old).then_some(signal))
     }
 
     /// Watches for a further log object. The time in the last one only shortens that, and never below a heartbeat, because the
@@ -161,7 +128,7 @@ impl Adoption<'_> {
             let lost_since = (!last.is_complete).then_some(last.written_at);
             let (written_at, name) = (self.clock.now(), StateName { number: number + 1, run });
             let object = LogObject { run, written_at, state: name, is_complete: true, is_last: true, ..last };
-            let first = begin_run(object, State { adopter: self.adopter.clone(), is_partial: false, ..state });
+            let first = begin_run(object, State { adopter: None, is_partial: false, ..state });
             let Created::Taken(other) = first.create(bucket, folder).await? else { return Ok((first.end, lost_since)) };
             let key = folder.log(name.number);
             let other = LogObject::decode(&other).map_err(|source| ReadError::Format { key, source })?;

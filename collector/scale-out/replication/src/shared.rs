@@ -1,4 +1,4 @@
-//! A small document that every collector may read and change: `shared/DOCUMENT/N`, of which the highest N counts.
+//! A small document that a collector keeps in its bucket: `shared/DOCUMENT/N`, of which the highest N counts.
 //!
 //! Always true:
 //! - a change creates the next number, so of two concurrent changes one fails and is made again on the other's result;
@@ -6,11 +6,7 @@
 //!   may find its next number free again. Therefore the folder is listed now and then and after a change, and a version
 //!   that far below the highest does not count. A list may lack the objects of the last minutes without harm.
 //!
-//! Start at [`Document::refresh`] and [`Document::try_write`]. A [`Lease`] is such a document.
-
-mod lease;
-
-pub use lease::{Lease, LeaseRenewer, Need, Role};
+//! Start at [`Document::refresh`] and [`Document::try_write`].
 
 use crate::format::{FormatError, frame};
 use crate::keys::number_of;
@@ -60,15 +56,6 @@ pub struct Document {
     aged: Option<(u64, Duration)>,
 }
 
-/// How a write makes sure that its number was not used and deleted before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Proof {
-    /// By a list.
-    List,
-    /// By a list only if a clock shows that this process slept. For writes that are repeated anyway.
-    Clocks,
-}
-
 impl Document {
     /// A document of which nothing is known yet.
     pub fn new(bucket: Bucket, name: &str, clock: Arc<dyn Clock>) -> Document {
@@ -105,7 +92,7 @@ impl Document {
     ///
     /// # Errors
     /// The change may have been made all the same.
-    pub async fn try_write(&mut self, content: Bytes, proof: Proof) -> Result<bool, SharedError> {
+    pub async fn try_write(&mut self, content: Bytes) -> Result<bool, SharedError> {
         let (number, mut nonce) = (self.number + 1, [0; NONCE_BYTES]);
         service::fill_random(&mut nonce);
         let object = frame::wrap(MAGIC, &[&nonce[..], &content].concat());
@@ -114,7 +101,7 @@ impl Document {
         }
         if self.is_list_due() {
             self.list().await?;
-        } else if proof == Proof::List {
+        } else {
             ignore_error(self.list().await, "both clocks say that this process has not slept");
         }
         if self.listed.last().is_some_and(|newest| *newest >= number + VERSIONS_KEPT) {
@@ -194,13 +181,11 @@ impl Document {
     }
 }
 
-/// For fuzzers: reads any bytes as the version of a document, with and without its frame, and its content as a lease.
+/// For fuzzers: reads any bytes as the version of a document.
 #[doc(hidden)]
 pub fn fuzz_document(bytes: &[u8]) {
-    let plain = frame::open(MAGIC, bytes).unwrap_or_else(|_| Bytes::copy_from_slice(bytes));
-    if let Some(record) = content_of(&plain).as_ref().and_then(lease::Record::decode) {
-        assert_eq!(lease::Record::decode(&record.encode()), Some(record), "a valid lease reads back");
-    }
+    let content = frame::open(MAGIC, bytes).ok().and_then(|plain| content_of(&plain));
+    assert!(content.is_none() || bytes.starts_with(&MAGIC), "only a document has content");
 }
 
 fn content_of(plain: &Bytes) -> Option<Bytes> {

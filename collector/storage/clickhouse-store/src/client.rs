@@ -22,14 +22,17 @@ use service::Secret;
 use service::http_client::{HttpClient, Incoming};
 use service::tls::{ClientTlsFiles, client_config};
 use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Without the first two, ClickHouse acknowledges an insert before the shards have it. Late records may be of many days.
-const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&skip_unavailable_shards=0&insert_deduplicate=0\
+const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&skip_unavailable_shards=0\
     &max_partitions_per_insert_block=0&wait_end_of_query=1";
-/// A replica that lags would have a commit without its records.
+/// Equal inserts are not repeats: their runs tell.
+const NO_DEDUPLICATION: &str = "insert_deduplicate=0&deduplicate_insert=disable";
+/// A replica that lags would have a commit without its records. By default, a busy shard counts as down after a second.
 const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
-    &select_sequential_consistency=1";
+    &select_sequential_consistency=1&connect_timeout_with_failover_ms=3000&connect_timeout_with_failover_secure_ms=3000";
 /// Separates the fields of a form. No field has a line that begins with two hyphens.
 const BOUNDARY: &str = "outrigger-field";
 
@@ -56,6 +59,8 @@ pub struct Client {
     http: HttpClient,
     settings: ClientSettings,
     authorization: Secret<String>,
+    /// The name of the cluster that the tables are for, once it is known; empty for one server.
+    pub(crate) cluster: Arc<OnceLock<String>>,
 }
 
 /// The shards that a read needs.
@@ -88,6 +93,7 @@ impl Client {
             http: HttpClient::parallel(tls, CONNECT_TIMEOUT, IDLE_CONNECTIONS_MAX),
             authorization: Secret::new(format!("Basic {}", BASE64_STANDARD.encode(credentials))),
             settings,
+            cluster: Arc::default(),
         })
     }
 
@@ -100,9 +106,34 @@ impl Client {
         format!("`{}`.{name}", self.settings.database)
     }
 
+    /// The name of the cluster; `None` for one server. It is known once commits have been read.
+    pub(crate) fn cluster(&self) -> Option<&str> {
+        self.cluster.get().map(String::as_str).filter(|name| !name.is_empty())
+    }
+
+    /// The full name of the table that has one shard's rows.
+    pub(crate) fn local_table(&self, name: &str) -> String {
+        self.table(name) + self.cluster().map_or("", |_| "_local")
+    }
+
+    /// A table with the rows that each shard gives for a statement about its own tables.
+    pub(crate) fn on_each_shard(&self, sql: &str) -> String {
+        self.cluster().map_or_else(|| format!("({sql})"), |cluster| format!("cluster('{cluster}', view({sql}))"))
+    }
+
     /// Runs a statement that changes something. `rows` are those of an insert, compressed with zstd.
     pub(crate) async fn execute(&self, sql: &str, rows: Option<Bytes>) -> Result<(), ClickHouseError> {
-        let query = format!("{WRITE_SETTINGS}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
+        self.execute_with(NO_DEDUPLICATION, sql, rows).await
+    }
+
+    /// Like [`Client::execute`], with further settings in the form of a URL's query.
+    pub(crate) async fn execute_with(
+        &self,
+        settings: &str,
+        sql: &str,
+        rows: Option<Bytes>,
+    ) -> Result<(), ClickHouseError> {
+        let query = format!("{WRITE_SETTINGS}&{settings}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
         let header = rows.is_some().then(|| (CONTENT_ENCODING, "zstd".to_owned()));
         let header = header.unwrap_or_else(|| (http::header::CONTENT_LENGTH, "0".to_owned()));
         let run = async {
@@ -122,10 +153,11 @@ impl Client {
         bytes_max: u64,
     ) -> Result<Rows, ClickHouseError> {
         let query = format!(
-            "{READ_SETTINGS}&skip_unavailable_shards={}&max_execution_time={}&max_memory_usage={}",
+            "{READ_SETTINGS}&skip_unavailable_shards={}&max_execution_time={}&max_memory_usage={}&max_bytes_before_external_group_by={}",
             u8::from(shards == Shards::Reachable),
             within.as_secs().min(u32::MAX.into()) + 2,
             self.settings.query_memory_bytes,
+            self.settings.query_memory_bytes / 3,
         );
         // A URL would be too short for long lists.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());

@@ -1,4 +1,10 @@
-//! Reads what the collectors have committed, and how far each of them is behind.
+//! Makes rows visible, and reads what the collectors have committed and how far each of them is behind.
+//!
+//! Every row has the id of a *run*, and a commit says up to which sequence the rows of a run count. A writer starts a new run
+//! whenever it does not know whether an insert has arrived. So no row counts twice, whichever shards got it and whenever they do.
+//! docs/decisions/0054-commits-in-clickhouse.md has the alternatives.
+//!
+//! Start at [`Commit`].
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
@@ -6,20 +12,89 @@ use crate::insert::insert_copies;
 use crate::row_binary::{RowReader, RowWriter};
 use crate::statement::{Parameters, Statement};
 use basics::{TenantName, Timestamp};
-use model::{CollectorId, Signal, TimeRange};
+use model::{CollectorId, Signal, Telemetry, TimeRange};
 use service::tenant_file::tenant_named;
 
-/// The visible records of one run, tenant and signal.
+/// The id of a writer's inserts between two failures, or of a delete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Run(pub u64);
+
+/// Makes an insert visible. It can be saved, and published any number of times.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Commit(pub Vec<u8>);
+
+/// What the rows of a run are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Subject {
+    Stored(Telemetry),
+    Deleted(Telemetry),
+}
+
+/// The visible rows of one run, tenant and subject.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CommittedRun {
     pub(crate) collector: CollectorId,
     pub(crate) run: u64,
-    /// Records with a lower sequence are visible.
+    /// Rows with a lower sequence are visible. For a delete of series: samples with a lower one are hidden.
     pub(crate) next_sequence: u64,
-    /// When they began.
+    /// When they began. For samples these are milliseconds.
     pub(crate) times: TimeRange,
     /// The duration of the longest span, in nanoseconds.
     pub(crate) longest: i64,
+    /// When the last of them expires, as Unix time in seconds.
+    pub(crate) expires: u32,
+}
+
+impl Run {
+    /// One that has never been used.
+    pub fn random() -> Run {
+        Run(service::clock::random_u64())
+    }
+}
+
+impl Subject {
+    fn name(self) -> String {
+        match self {
+            Subject::Stored(signal) => signal.name().to_owned(),
+            Subject::Deleted(signal) => format!("deleted {}", signal.name()),
+        }
+    }
+}
+
+impl CommittedRun {
+    /// The run of a first row.
+    pub(crate) fn at(time: i64) -> CommittedRun {
+        let times = TimeRange { start: Timestamp(time), end: Timestamp(time) };
+        CommittedRun { collector: CollectorId(0), run: 0, next_sequence: 0, times, longest: 0, expires: 0 }
+    }
+
+    /// Makes it cover a further row.
+    pub(crate) fn cover(&mut self, time: i64, expires: u32) {
+        self.times.start.0 = self.times.start.0.min(time);
+        self.times.end.0 = self.times.end.0.max(time.saturating_add(1));
+        self.expires = self.expires.max(expires);
+    }
+}
+
+impl Commit {
+    pub(crate) fn push(&mut self, tenant: &str, subject: Subject, run: CommittedRun) {
+        let rows = &mut self.0;
+        rows.text(tenant);
+        rows.text(&subject.name());
+        rows.extend(run.collector.0.to_le_bytes());
+        rows.extend([run.run, run.next_sequence].map(u64::to_le_bytes).as_flattened());
+        rows.extend(
+            [run.times.start.0, run.times.end.0.saturating_sub(1), run.longest].map(i64::to_le_bytes).as_flattened(),
+        );
+        rows.extend(run.expires.to_le_bytes());
+    }
+
+    /// Makes its rows visible to all collectors.
+    pub async fn publish(&self, client: &Client) -> Result<(), ClickHouseError> {
+        let columns = "tenant String, signal String, collector UInt32, run UInt64, next_sequence UInt64, first_time Int64, \
+            last_time Int64, longest Int64, expires UInt32";
+        if self.0.is_empty() { Ok(()) } else { insert_copies(client, "commits", (columns, ""), &self.0).await }
+    }
 }
 
 /// How far a collector has come.
@@ -61,18 +136,21 @@ impl Heartbeat {
 }
 
 /// The runs of all tenants.
-pub(crate) async fn read_runs(client: &Client) -> Result<Vec<(TenantName, Signal, CommittedRun)>, ClickHouseError> {
+pub(crate) async fn read_runs(client: &Client) -> Result<Vec<(TenantName, Subject, CommittedRun)>, ClickHouseError> {
     let sql = format!(
-        "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest) FROM {} \
-         GROUP BY tenant, signal, collector, run",
+        "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest), \
+         toUInt32(max(expires)) FROM {} GROUP BY tenant, signal, collector, run",
         client.table("commits")
     );
+    let subjects = Vec::from_iter(
+        Telemetry::ALL.into_iter().flat_map(|signal| [Subject::Stored(signal), Subject::Deleted(signal)]),
+    );
     let run = |row: &mut RowReader<'_>| {
-        let (tenant, signal) = (tenant_named(row.text()?)?, row.text()?);
+        let (tenant, subject) = (tenant_named(row.text()?)?, row.text()?);
         let (collector, run, next_sequence) = (CollectorId(row.u32()?), row.u64()?, row.u64()?);
         let times = TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) };
-        let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()? };
-        Some((tenant, Signal::ALL.into_iter().find(|known| known.name() == signal)?, run))
+        let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
+        Some((tenant, *subjects.iter().find(|known| known.name() == subject)?, run))
     };
     client.look_up(&Statement::plain(sql), Shards::Reachable, run).await
 }

@@ -6,7 +6,7 @@
 //! Fields with few values, such as the level or anything about a stream, are not translated. The scan's own filter judges a probe
 //! record for each value, and the SQL lists the values that pass.
 //!
-//! Start at [`condition`].
+//! Start at [`Translator::translate`].
 
 use crate::limits::{CONDITION_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
 use crate::rows::{Row, batches_of};
@@ -22,8 +22,8 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const ALL: &str = "1";
-const NONE: &str = "0";
+pub(crate) const ALL: &str = "1";
+pub(crate) const NONE: &str = "0";
 const STR: u8 = ValueKind::Str as u8;
 /// Bytes, arrays and maps have this kind or a higher one.
 const NESTED: u8 = ValueKind::Bytes as u8;
@@ -35,39 +35,32 @@ const TOLERANCE: f64 = 1e-9;
 /// The streams of a range by their ids.
 pub(crate) type Streams = BTreeMap<u64, Arc<Stream>>;
 
+/// A filter in SQL.
+#[derive(Debug, Clone)]
+pub(crate) struct Condition {
+    pub(crate) sql: String,
+    /// It holds for all matches, and for no other record.
+    pub(crate) is_exact: bool,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Bound {
+pub(crate) enum Bound {
     /// True for every match.
     Maybe,
     /// True only for matches.
     Surely,
 }
 
-struct Translator<'a> {
+/// Translates filters about the records of one range.
+pub(crate) struct Translator<'a> {
     signal: Signal,
-    parameters: Parameters,
+    /// The values of all conditions so far.
+    pub(crate) parameters: Parameters,
+    is_exact: bool,
     judge: Judge<'a>,
     list_streams: &'a dyn Fn() -> Option<Streams>,
     /// The ids of the streams, and a probe record for each.
     stream_probes: OnceCell<Option<(Vec<u64>, Vec<engine::Batch>)>>,
-}
-
-/// Translates a filter, and adds its values to `parameters`. `list_streams` returns all streams of the range, if it can.
-pub(crate) fn condition(
-    filter: &Filter,
-    signal: Signal,
-    parameters: &mut Parameters,
-    judge: Judge<'_>,
-    list_streams: &dyn Fn() -> Option<Streams>,
-) -> String {
-    let mut translator =
-        Translator { signal, parameters: parameters.clone(), judge, list_streams, stream_probes: OnceCell::new() };
-    let sql = translator.bound(filter, Bound::Maybe);
-    if sql.len() as u64 > CONDITION_BYTES_MAX || !translator.parameters.fit() {
-        return ALL.to_owned();
-    }
-    *parameters = translator.parameters;
-    sql
 }
 
 impl Bound {
@@ -76,7 +69,46 @@ impl Bound {
     }
 }
 
-impl Translator<'_> {
+impl<'a> Translator<'a> {
+    /// `list_streams` returns all streams of the range, if it can.
+    pub(crate) fn new(
+        signal: Signal,
+        parameters: Parameters,
+        judge: Judge<'a>,
+        list_streams: &'a dyn Fn() -> Option<Streams>,
+    ) -> Translator<'a> {
+        Translator { signal, parameters, is_exact: true, judge, list_streams, stream_probes: OnceCell::new() }
+    }
+
+    /// Translates a filter, and adds its values to the parameters.
+    pub(crate) fn translate(&mut self, filter: &Filter, bound: Bound) -> Condition {
+        let before = self.parameters.clone();
+        self.is_exact = true;
+        let sql = self.bound(filter, bound);
+        if sql.len() as u64 > CONDITION_BYTES_MAX || !self.parameters.fit() {
+            self.parameters = before;
+            return Condition { sql: bound.unknown(), is_exact: false };
+        }
+        Condition { sql, is_exact: self.is_exact }
+    }
+
+    /// False if no stream has an attribute with this key.
+    pub(crate) fn may_be_of_streams(&mut self, key: &str) -> bool {
+        self.of_streams(&Filter::Exists(Field::Attribute(key.into()))).is_none_or(|sql| sql != NONE)
+    }
+
+    /// A list of the attributes that may give a field with one of these keys its value, each as its key, text and kind.
+    pub(crate) fn attributes_for(&mut self, keys: &[&str]) -> String {
+        let outer = keys.iter().flat_map(|key| path::halves(key).map(|(first, _)| first));
+        let (outer, keys) = (self.parameters.texts(outer), self.parameters.texts(keys.iter().copied()));
+        // A scalar at the start of a path hides a later map of the same key, whatever its value.
+        format!(
+            "arrayMap(entry -> if(has({keys}, entry.1) OR entry.3 > {NESTED}, entry, (entry.1, '', toUInt8(0))), \
+             arrayFilter(entry -> has({keys}, entry.1) OR has({outer}, entry.1), \
+             arrayZip(CAST(mapKeys(attributes), 'Array(String)'), mapValues(attributes), attribute_kinds)))"
+        )
+    }
+
     fn bound(&mut self, filter: &Filter, bound: Bound) -> String {
         let field = match filter {
             Filter::All => return ALL.to_owned(),
@@ -85,20 +117,11 @@ impl Translator<'_> {
             Filter::Not(inner) => {
                 return not(&self.bound(inner, if bound == Bound::Maybe { Bound::Surely } else { Bound::Maybe }));
             }
-            Filter::Text { target, .. }
-            | Filter::Exact { target, .. }
-            | Filter::Wildcard { target, .. }
-            | Filter::Regex { target, .. } => match target {
-                TextTarget::Anywhere => &Field::Body,
-                TextTarget::Field(field) | TextTarget::Printed(field) => field,
-            },
-            Filter::Equals { field, .. }
-            | Filter::OneOf { field, .. }
-            | Filter::InIpRange { field, .. }
-            | Filter::Exists(field)
-            | Filter::Compare { field, .. } => field,
+            leaf => fields_of(leaf)[0],
         };
-        self.of_field(field, filter, bound).unwrap_or_else(|| bound.unknown())
+        let sql = self.of_field(field, filter, bound);
+        self.is_exact &= sql.is_some() && is_translated_exactly(field);
+        sql.unwrap_or_else(|| bound.unknown())
     }
 
     fn of_field(&mut self, field: &Field, filter: &Filter, bound: Bound) -> Option<String> {
@@ -115,15 +138,16 @@ impl Translator<'_> {
             Field::Level => self.of_level(filter, bound),
             Field::TraceId => self.of_id(filter, "trace_id", 16),
             Field::SpanId => self.of_id(filter, "span_id", 8),
-            Field::Record(RecordField::Duration) if is_span && bound == Bound::Maybe => match filter {
+            Field::Record(RecordField::Duration) if is_span => match filter {
                 Filter::Compare {
                     comparison,
                     literal: Literal::Amount(Amount { kind: AmountKind::Duration, quantity }),
                     ..
-                } => Some(self.compared("toFloat64(duration)", *comparison, *quantity)),
+                } => Some(self.compared("toFloat64(duration)", *comparison, *quantity, bound)),
                 _ => None,
             },
-            Field::Body | Field::Record(RecordField::Name) => (bound == Bound::Maybe).then(|| self.has_words(filter)),
+            Field::Body | Field::Record(RecordField::Name) if bound == Bound::Maybe => Some(self.has_words(filter)),
+            Field::Body => self.surely_has_word(filter),
             Field::Attribute(key) if bound == Bound::Maybe => {
                 Some(any_of([self.may_have(key, filter), self.of_streams(filter)?]))
             }
@@ -220,6 +244,18 @@ impl Translator<'_> {
         all_of(whole.into_iter().chain(within))
     }
 
+    /// The records with plain texts, of which one has the only word of a term.
+    fn surely_has_word(&mut self, filter: &Filter) -> Option<String> {
+        let Filter::Text { target: TextTarget::Anywhere, term } = filter else { return None };
+        let is_word = !term.text.is_empty() && term.text.bytes().all(|byte| byte.is_ascii_alphabetic());
+        if !is_word || term.is_open_start || term.is_open_end {
+            return None;
+        }
+        let word = self.parameters.text(&term.text.to_ascii_lowercase());
+        let in_attributes = has_attribute(&format!("value_kind = {STR} AND hasToken(lower(value), {word})"));
+        Some(format!("(empty(words) AND ((body_kind = {STR} AND hasToken(lower(body), {word})) OR {in_attributes}))"))
+    }
+
     /// The records with an attribute of their own that may match: one with the key, or a map or list on the key's path.
     fn may_have(&mut self, key: &str, filter: &Filter) -> String {
         let value = match (filter, whole_values(filter)) {
@@ -263,17 +299,51 @@ impl Translator<'_> {
 
     /// A value that ClickHouse does not read as a number may be a list of them.
     fn number_compared(&mut self, comparison: Comparison, number: f64) -> String {
-        format!("ifNull({}, 1)", self.compared("toFloat64OrNull(value)", comparison, number))
+        format!("ifNull({}, 1)", self.compared("toFloat64OrNull(value)", comparison, number, Bound::Maybe))
     }
 
-    fn compared(&mut self, value: &str, comparison: Comparison, number: f64) -> String {
-        let margin = (number.abs() * TOLERANCE).max(TOLERANCE);
+    fn compared(&mut self, value: &str, comparison: Comparison, number: f64, bound: Bound) -> String {
+        let margin = (number.abs() * TOLERANCE).max(TOLERANCE) * if bound == Bound::Maybe { 1.0 } else { -1.0 };
         let (operator, limit) = match comparison {
             Comparison::Less | Comparison::LessOrEqual => ("<=", number + margin),
             Comparison::Greater | Comparison::GreaterOrEqual => (">=", number - margin),
         };
         format!("{value} {operator} {}", self.parameters.number("Float64", format_args!("{limit:e}")))
     }
+}
+
+/// The fields that a filter reads. The body stands for a search of all texts.
+pub(crate) fn fields_of(filter: &Filter) -> Vec<&Field> {
+    match filter {
+        Filter::All => Vec::new(),
+        Filter::And(all) | Filter::Or(all) => all.iter().flat_map(fields_of).collect(),
+        Filter::Not(inner) => fields_of(inner),
+        Filter::Text { target, .. }
+        | Filter::Exact { target, .. }
+        | Filter::Wildcard { target, .. }
+        | Filter::Regex { target, .. } => match target {
+            TextTarget::Anywhere => vec![&Field::Body],
+            TextTarget::Field(field) | TextTarget::Printed(field) => vec![field],
+        },
+        Filter::Equals { field, .. }
+        | Filter::OneOf { field, .. }
+        | Filter::InIpRange { field, .. }
+        | Filter::Exists(field)
+        | Filter::Compare { field, .. } => vec![field],
+    }
+}
+
+/// Whether both bounds of a condition on a field are the same, if it has a translation.
+fn is_translated_exactly(field: &Field) -> bool {
+    matches!(
+        field,
+        Field::Service
+            | Field::ScopeName
+            | Field::TraceId
+            | Field::SpanId
+            | Field::Record(RecordField::ScopeVersion | RecordField::Kind | RecordField::Status)
+            | Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _)
+    )
 }
 
 fn needed_by(filter: &Filter) -> Needed {
@@ -319,7 +389,7 @@ fn joined(conditions: impl IntoIterator<Item = String>, operator: &str, [neutral
     }
 }
 
-fn not(condition: &str) -> String {
+pub(crate) fn not(condition: &str) -> String {
     match condition {
         ALL => NONE.to_owned(),
         NONE => ALL.to_owned(),

@@ -19,7 +19,9 @@ pub enum ClickHouseError {
     #[error("cannot read the certificates for collector.clickhouse.url")]
     Tls(#[from] service::tls::TlsError),
     /// No complete response came.
-    #[error("cannot reach ClickHouse at {url}; check collector.clickhouse.url, and that the server is running")]
+    #[error(
+        "cannot reach ClickHouse at {url}; check collector.clickhouse.url, that the server is running, and for TLS ca_file"
+    )]
     Unreachable {
         /// The configured address.
         url: String,
@@ -43,7 +45,7 @@ pub enum ClickHouseError {
         user: String,
     },
     /// The user lacks a right.
-    #[error("the ClickHouse user needs SELECT and INSERT on the database, and CREATE on the first start: {0}")]
+    #[error("the ClickHouse user lacks a right; the guide to ClickHouse lists the grants: {0}")]
     Rights(String),
     /// The database or a table does not exist.
     #[error("a table is missing in ClickHouse; `outrigger data clickhouse-schema` prints the SQL that creates it: {0}")]

@@ -1,34 +1,32 @@
-//! Writes records in two steps: an insert that no query sees, and a commit that makes it visible.
-//!
-//! Every row has the id of a *run*, and a commit says up to which sequence the rows of a run count. A writer starts a new run
-//! whenever it does not know whether an insert has arrived. So no row counts twice, whichever shards got it and whenever they do.
-//! docs/decisions/0054-commits-in-clickhouse.md has the alternatives.
+//! Writes records in two steps: an insert that no query sees, and a [`Commit`] that makes it visible.
 //!
 //! Start at [`Insert::add`].
 
 use crate::client::Client;
+use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
 use crate::limits::{INSERT_BYTES, INSERT_TENANTS_MAX, KNOWN_STREAMS_MAX};
+use crate::requests::{self, StoredRequest};
 use crate::row_binary::RowWriter;
 use crate::rows::{self, RowContext};
-use crate::schema::{WRITTEN, read_columns};
+use crate::schema::{Column, written_columns};
 use basics::{TenantName, TextHash, Timestamp};
 use bytes::Bytes;
 use engine::retention::TenantRetention;
 use engine::stream_text;
-use model::{CollectorId, Severity, Signal};
-use record_store::{ResolvedRecords, first_sequence_of};
+use model::{CollectorId, Level, Record, Severity, Signal, Stream};
+use record_store::traffic::SpanMarker;
+use record_store::{RecordColumns, ResolvedRecords, first_sequence_of, message_of};
 use std::collections::{BTreeMap, HashSet};
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+use text_index::Splitter;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
 
 pub(crate) const HOUR_SECONDS: u32 = 3_600;
-/// A stream and a commit are kept this much longer than their records, for queries that are running.
-const GRACE: Duration = Duration::from_secs(2 * HOUR_SECONDS as u64);
-
-/// The id of a writer's inserts between two failures. It must never have been used before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Run(pub u64);
+/// Streams, series and commits are kept this much longer than their data, for queries that are running.
+pub(crate) const GRACE: Duration = Duration::from_secs(2 * HOUR_SECONDS as u64);
 
 /// The streams that a writer has stored, each with its tenant and an hour.
 #[derive(Debug, Default)]
@@ -41,33 +39,43 @@ pub struct Insert {
     collector: CollectorId,
     records: Vec<u8>,
     streams: Vec<u8>,
-    tenants: BTreeMap<TenantName, Extent>,
+    /// What the records of each tenant cover.
+    tenants: BTreeMap<TenantName, CommittedRun>,
+    marker: SpanMarker,
+    /// The requests whose retries can be recognised, each with its bytes in `records`.
+    requests: Vec<(StoredRequest, Range<usize>)>,
+    /// The bytes and the first sequence of the request that was added last.
+    last: (Range<usize>, u64),
+    /// The ascending sequences of records that were deleted before they were stored. They expire at once.
+    pub deleted: Arc<[u64]>,
+    /// A span whose retention has ended before this time is kept as long as a failed one. In a part, only the spans of failed
+    /// traces outlast their retention.
+    pub outlasted: Timestamp,
 }
-
-/// What the records of one tenant cover.
-#[derive(Debug, Clone, Copy)]
-struct Extent {
-    first_time: i64,
-    last_time: i64,
-    longest: i64,
-    expires: u32,
-}
-
-/// Makes an insert visible. It can be saved, and published any number of times.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Commit(pub Vec<u8>);
 
 impl Insert {
     /// An insert without records.
     pub fn new(signal: Signal, collector: CollectorId) -> Insert {
-        Insert { signal, collector, records: Vec::new(), streams: Vec::new(), tenants: BTreeMap::new() }
+        let (records, streams, tenants, marker, requests, last, deleted) = Default::default();
+        Insert {
+            signal,
+            collector,
+            records,
+            streams,
+            tenants,
+            marker,
+            requests,
+            last,
+            deleted,
+            outlasted: Timestamp::MIN,
+        }
     }
 
     /// Adds the records of a request. Their streams count as stored from here on, so the insert must be sent until it succeeds.
     pub fn add(
         &mut self,
         tenant: &TenantName,
-        resolved: &ResolvedRecords,
+        resolved: ResolvedRecords,
         retention: &TenantRetention<'_>,
         known: &mut KnownStreams,
     ) {
@@ -78,11 +86,19 @@ impl Insert {
         let streams = Vec::from_iter(records.streams.iter().map(|stream| {
             let texts = stream_text::write(stream);
             let id = xxh3_64_with_seed(texts.scope.as_bytes(), xxh3_64(texts.resource.as_bytes()));
-            (id, stream.service().unwrap_or(model::UNNAMED_SERVICE), retention.of_stream(stream), texts)
+            (
+                id,
+                stream.service().unwrap_or(model::UNNAMED_SERVICE),
+                sender_of(stream),
+                retention.of_stream(stream),
+                texts,
+            )
         }));
         let (mut last, mut extent) = (None, self.tenants.get(tenant).copied());
+        let (start, mut ends) = (self.records.len(), Vec::with_capacity(records.len()));
         for row in 0..records.len() {
-            let (time, (stream, service, keep, texts)) = (resolved.time[row], &streams[records.stream[row] as usize]);
+            let (time, (stream, service, sender, keep, texts)) =
+                (resolved.time[row], &streams[records.stream[row] as usize]);
             let after = |keep: Duration| seconds_of(Timestamp(time).saturating_add(keep));
             let hour = hour_of(Timestamp(time));
             if last.replace((*stream, hour)) != Some((*stream, hour)) && known.0.insert((tenant.clone(), *stream, hour))
@@ -96,20 +112,76 @@ impl Insert {
                 self.streams.extend(after(longest).to_le_bytes());
             }
             let Insert { signal, collector, .. } = *self;
-            let expires = after(keep.of_severity(Severity(resolved.severity[row])));
-            let ctx = RowContext { signal, tenant: tenant.as_str(), collector, service, stream: *stream, expires };
-            rows::write(&mut self.records, ctx, resolved, row);
-            let all = extent.get_or_insert(Extent { first_time: time, last_time: time, longest: 0, expires: 0 });
-            (all.first_time, all.last_time) = (all.first_time.min(time), all.last_time.max(time));
+            let expires = match after(keep.of_severity(Severity(resolved.severity[row]))) {
+                _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => 0,
+                own if signal == Signal::Spans && own < seconds_of(self.outlasted) => {
+                    own.max(after(keep.of_severity(Level::Error.lowest())))
+                }
+                own => own,
+            };
+            let ctx = RowContext {
+                signal,
+                tenant: tenant.as_str(),
+                collector,
+                service,
+                sender: *sender,
+                stream: *stream,
+                expires,
+            };
+            rows::write(&mut self.records, ctx, &resolved, row);
+            ends.push(self.records.len() - start);
+            let all = extent.get_or_insert(CommittedRun::at(time));
+            all.cover(time, after(longest));
             all.longest = all.longest.max(records.spans.duration.get(row).copied().unwrap_or(0));
-            all.expires = all.expires.max(after(longest));
         }
         self.tenants.extend(extent.map(|extent| (tenant.clone(), extent)));
+        let first_sequence = resolved.sequence.first().copied().unwrap_or(0);
+        if !ends.is_empty() {
+            self.add_marks(resolved, start, &ends);
+        }
+        self.last = (start..self.records.len(), first_sequence);
     }
 
-    /// Whether it has no records.
+    /// Like [`Insert::add`], for records that were read from a part.
+    pub fn add_stored(
+        &mut self,
+        tenant: &TenantName,
+        records: &[Record],
+        retention: &TenantRetention<'_>,
+        known: &mut KnownStreams,
+    ) {
+        self.add(tenant, rows::resolved_of(records), retention, known);
+    }
+
+    /// Gives the request that was added last a hash, by which [`Insert::drop_retries`] finds its copy at another collector.
+    pub fn identify_request(&mut self, tenant: &TenantName, hash: u128, received: Timestamp) {
+        let hash = hash ^ xxh3_128(tenant.as_str().as_bytes());
+        let (bytes, sequence) = self.last.clone();
+        self.requests.extend((!bytes.is_empty()).then_some((StoredRequest { hash, received, sequence }, bytes)));
+    }
+
+    /// Drops the requests that another collector has stored, if it received them within `window` of this one. Returns their number.
+    pub async fn drop_retries(&mut self, client: &Client, window: Duration) -> Result<usize, ClickHouseError> {
+        let own = Vec::from_iter(self.requests.iter().map(|(request, _)| *request));
+        let stored = requests::stored_elsewhere(client, self.collector, &own, window).await?;
+        if stored.is_empty() {
+            return Ok(0);
+        }
+        let (all, mut copied) = (std::mem::take(&mut self.records), 0);
+        for (request, bytes) in std::mem::take(&mut self.requests) {
+            self.records.extend_from_slice(&all[std::mem::replace(&mut copied, bytes.end)..bytes.start]);
+            if !stored.contains(&request.hash) {
+                self.requests.push((request, self.records.len()..self.records.len() + bytes.len()));
+                self.records.extend_from_slice(&all[bytes]);
+            }
+        }
+        self.records.extend_from_slice(&all[copied..]);
+        Ok(own.len() - self.requests.len())
+    }
+
+    /// Whether it has nothing to send.
     pub fn is_empty(&self) -> bool {
-        self.records.is_empty()
+        self.tenants.is_empty()
     }
 
     /// Whether it should be sent without further requests.
@@ -119,7 +191,7 @@ impl Insert {
 
     /// The memory that it needs until it is sent.
     pub fn memory_bytes(&self) -> u64 {
-        (self.records.capacity() + self.streams.capacity() + self.records.len() / 2) as u64
+        (self.records.capacity() + self.streams.capacity() + self.records.len() / 2) as u64 + self.marker.memory_bytes()
     }
 
     /// Sends the records. After an error, any of them may be stored or arrive later, so the next attempt needs another run.
@@ -128,35 +200,79 @@ impl Insert {
             let columns = "tenant String, signal String, hour UInt32, stream UInt64, resource String, scope String, expires UInt32";
             insert_copies(client, "streams", (columns, ""), &self.streams).await?;
         }
-        let columns = WRITTEN.into_iter().chain(read_columns(self.signal));
-        let columns = Vec::from_iter(columns.map(|(name, kind, _)| format!("{name} {}", kind.replace('\'', "\\'"))));
-        let (table, columns) = (client.table(self.signal.name()), columns.join(", "));
-        let sql = format!("INSERT INTO {table} SELECT *, toUInt64({}) FROM input('{columns}') FORMAT RowBinary", run.0);
-        client.execute(&sql, Some(tokio::task::block_in_place(|| compressed(&self.records)))).await
+        insert_rows(client, self.signal.name(), written_columns(self.signal), Some(run), &self.records).await?;
+        requests::store(client, run, self.requests.iter().map(|(request, _)| *request)).await
     }
 
     /// The commit for the run in which [`Insert::send`] has succeeded. `position` follows its last request in the write-ahead log.
     pub fn commit(&self, run: Run, position: u64) -> Commit {
-        let mut rows = Vec::new();
+        let (mut commit, collector, next_sequence) = (Commit::default(), self.collector, first_sequence_of(position));
         for (tenant, extent) in &self.tenants {
-            rows.text(tenant.as_str());
-            rows.text(self.signal.name());
-            rows.extend(self.collector.0.to_le_bytes());
-            rows.extend([run.0, first_sequence_of(position)].map(u64::to_le_bytes).as_flattened());
-            rows.extend([extent.first_time, extent.last_time, extent.longest].map(i64::to_le_bytes).as_flattened());
-            rows.extend(extent.expires.to_le_bytes());
+            let run = CommittedRun { collector, run: run.0, next_sequence, ..*extent };
+            commit.push(tenant.as_str(), Subject::Stored(self.signal.into()), run);
         }
-        Commit(rows)
+        commit
+    }
+
+    /// Drops the rows that were sent. Its commit still covers them, so further ones can follow in the same run.
+    pub fn clear_rows(&mut self) {
+        *self = Insert { tenants: std::mem::take(&mut self.tenants), ..Insert::new(self.signal, self.collector) };
+    }
+
+    /// Appends their marks to the rows of a request, which begin at `start` and end at `ends` from there.
+    fn add_marks(&mut self, mut resolved: ResolvedRecords, start: usize, ends: &[usize]) {
+        let (rows, out) = (self.records.split_off(start), &mut self.records);
+        // Batches are sorted by time. Their sequences then tell the rows.
+        resolved.sequence = (0..ends.len() as u64).collect();
+        let streams = std::mem::take(&mut resolved.records.streams).into_iter().map(Arc::new).collect();
+        let mut splitter = Splitter::new();
+        for batch in resolved.into_batches(self.signal, self.collector, streams) {
+            let row_at = |place: usize| {
+                let row = usize::try_from(batch.sequences()[place]).expect("it is the number of a row");
+                &rows[row.checked_sub(1).map_or(0, |before| ends[before])..ends[row]]
+            };
+            if self.signal == Signal::Logs {
+                for place in 0..batch.len() {
+                    let hash = |text: &str| xxh3_64(splitter.split(text).map_or(text, |split| split.shape).as_bytes());
+                    out.extend_from_slice(row_at(place));
+                    out.extend(message_of(RecordColumns::of(&batch), place).as_deref().map_or(0, hash).to_le_bytes());
+                }
+                continue;
+            }
+            self.marker.mark(&batch, &mut |place, marks| {
+                out.extend_from_slice(row_at(place));
+                out.bytes(marks.class);
+                out.push(marks.roles);
+                out.length(marks.links.len());
+                out.extend(marks.links.iter().flat_map(|key| key.to_le_bytes()));
+            });
+        }
     }
 }
 
-impl Commit {
-    /// Makes its records visible to all collectors.
-    pub async fn publish(&self, client: &Client) -> Result<(), ClickHouseError> {
-        let columns = "tenant String, signal String, collector UInt32, run UInt64, next_sequence UInt64, first_time Int64, \
-            last_time Int64, longest Int64, expires UInt32";
-        if self.0.is_empty() { Ok(()) } else { insert_copies(client, "commits", (columns, ""), &self.0).await }
+/// Equal for the streams that no condition on their service can tell apart.
+fn sender_of(stream: &Stream) -> u64 {
+    let id = stream.service_id();
+    let texts = [stream.service().unwrap_or_default(), &id.name, &id.namespace, &id.k8s_namespace];
+    texts.iter().fold(stream.service().is_some().into(), |hash, text| xxh3_64_with_seed(text.as_bytes(), hash))
+}
+
+/// Inserts rows with these columns into a sharded table. The run, if there is one, follows them.
+pub(crate) async fn insert_rows(
+    client: &Client,
+    table: &str,
+    columns: impl Iterator<Item = Column>,
+    run: Option<Run>,
+    rows: &[u8],
+) -> Result<(), ClickHouseError> {
+    if rows.is_empty() {
+        return Ok(());
     }
+    let columns =
+        Vec::from_iter(columns.map(|(name, kind, _)| format!("{name} {}", kind.replace('\'', "\\'")))).join(", ");
+    let run = run.map_or_else(String::new, |run| format!(", toUInt64({})", run.0));
+    let sql = format!("INSERT INTO {} SELECT *{run} FROM input('{columns}') FORMAT RowBinary", client.table(table));
+    client.execute(&sql, Some(tokio::task::block_in_place(|| compressed(rows)))).await
 }
 
 /// Inserts rows with these columns into a small table on every shard. `more` selects the columns that follow them.
@@ -172,13 +288,13 @@ pub(crate) async fn insert_copies(
     client.execute(&sql, Some(compressed(rows))).await
 }
 
-fn compressed(rows: &[u8]) -> Bytes {
+pub(crate) fn compressed(rows: &[u8]) -> Bytes {
     zstd::bulk::compress(rows, 1).expect("compression into memory does not fail").into()
 }
 
-/// Unix time in seconds, as far as ClickHouse's `DateTime` reaches.
+/// Unix time in seconds, as far as ClickHouse's `DateTime` reaches. It is never 0, which would mean no expiry.
 pub(crate) fn seconds_of(time: Timestamp) -> u32 {
-    u32::try_from(time.0.max(0) / 1_000_000_000).unwrap_or(u32::MAX)
+    u32::try_from(time.0.max(0) / 1_000_000_000).unwrap_or(u32::MAX).max(1)
 }
 
 /// The start of a time's hour, as Unix time in seconds.

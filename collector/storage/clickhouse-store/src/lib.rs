@@ -1,10 +1,12 @@
-//! Stores log records and spans in ClickHouse, and reads them back for the scan of `executor`.
+//! Stores log records, spans and samples in ClickHouse, and reads them back for the scan of `executor` and for PromQL. It also holds the
+//! small documents that collectors share.
 //!
 //! Always true:
-//! - a record is visible only if a commit of its run covers it, so an insert that failed half way, or arrives late, shows nothing;
-//! - a record comes back exactly as it was stored;
-//! - values reach ClickHouse as bound parameters or as rows, never within SQL, and every read of records names one tenant;
-//! - the SQL of a filter may select too much, never too little. The scan tests each record again;
+//! - a row is visible only if a commit of its run covers it, so an insert that failed half way, or arrives late, shows nothing;
+//! - a record or a sample comes back exactly as it was stored;
+//! - values reach ClickHouse as bound parameters or as rows, never within SQL, and every read of telemetry names one tenant;
+//! - the SQL of a filter may select too much, never too little. The scan tests each fetched record again, and ClickHouse counts only
+//!   records that surely match;
 //! - a read that lacks anything marks its snapshot as incomplete.
 //!
 //! Not done here: reading the write-ahead log, and retrying (`clickhouse-writer`). docs/formats/clickhouse.md describes the tables.
@@ -14,19 +16,27 @@
 mod client;
 mod commits;
 mod condition;
+mod descriptions;
+mod document;
 mod error;
 mod insert;
 mod limits;
 mod reader;
+mod requests;
 mod row_binary;
 mod rows;
+mod sample_detail;
+mod sample_insert;
 mod schema;
 mod statement;
 mod words;
 
 pub use client::{Client, ClientSettings};
-pub use commits::{Heartbeat, committed_position};
+pub use commits::{Commit, Heartbeat, Run, committed_position};
+pub use descriptions::MetricDescription;
+pub use document::{Document, Documents};
 pub use error::ClickHouseError;
-pub use insert::{Commit, Insert, KnownStreams, Run};
+pub use insert::{Insert, KnownStreams};
 pub use reader::ClickHouseStore;
+pub use sample_insert::{KnownSeries, SampleInsert};
 pub use schema::{Deployment, check_shards, is_identifier, prepare, schema};

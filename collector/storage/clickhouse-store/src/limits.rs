@@ -41,3 +41,32 @@ pub(crate) const TERM_WORDS_MAX: usize = 8;
 pub(crate) const PARAMETERS_MAX: usize = 500;
 pub(crate) const PARAMETER_BYTES_MAX: u64 = 120 * KIB;
 pub(crate) const CONDITION_BYTES_MAX: u64 = 64 * KIB;
+
+/// With more groups, records are fetched instead of counted.
+pub(crate) const GROUPS_MAX: usize = 500_000;
+/// The same for groups by pattern, since a statement then names a record of each.
+pub(crate) const PATTERNS_MAX: usize = 100_000;
+/// The longest spans of some traces are looked for among this many spans for each trace.
+pub(crate) const SPANS_PER_SLOW_TRACE: usize = 50;
+/// Most deletes of one tenant and signal whose data has not expired. Further ones are refused.
+pub(crate) const DELETES_MAX: usize = 4_000;
+/// Most hashes of requests, or sequences, in one parameter.
+pub(crate) const REQUESTS_PER_PARAMETER_MAX: usize = 4_000;
+
+/// A writer forgets which series it has stored when it knows this many, and stores them again.
+pub(crate) const KNOWN_SERIES_MAX: usize = 1_800_000;
+/// Most series whose samples are fetched at once. Fewer are taken for a long range.
+pub(crate) const SERIES_PER_READ_MAX: usize = 2_000;
+/// Such a read aims at this many samples, if a series has one every 15 seconds.
+pub(crate) const SAMPLES_PER_READ: i64 = 200_000;
+/// A longer response is dropped, and fewer series are fetched.
+pub(crate) const SAMPLES_BYTES_MAX: u64 = 16 * MIB;
+/// A longer list of series fails its query.
+pub(crate) const SERIES_BYTES_MAX: u64 = 256 * MIB;
+/// ClickHouse ends a read of series after this time. The deadline of the query ends it sooner, by closing the connection.
+pub(crate) const SERIES_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The versions of all shared documents are read at most this often.
+pub(crate) const VERSIONS_AGE_MAX: Duration = Duration::from_millis(700);
+/// A document keeps this many versions.
+pub(crate) const VERSIONS_KEPT: u64 = 32;

@@ -1,33 +1,36 @@
-//! The records in ClickHouse as a source of the scan: pages of the newest records that may match.
+//! The telemetry of each tenant at one moment, and the reads that its snapshots make.
 //!
-//! A snapshot holds the commits that were last read. Committed rows never change, so all its statements see the same records.
+//! A snapshot holds the commits that were last read. Committed rows never change, so all its statements see the same data.
 //!
-//! Start at [`ClickHouseStore::refresh`], then at `Pages::page`.
+//! Start at [`ClickHouseStore::refresh`], then at `records.rs` or `series.rs`.
 
+mod counts;
+mod deletes;
+mod families;
+mod records;
+mod series;
 mod streams;
 
 use crate::client::{Client, Rows, Shards};
-use crate::commits::{CommittedRun, read_runs};
-use crate::condition::{all_of, any_of, condition};
+use crate::commits::{CommittedRun, Subject, read_runs};
 use crate::error::ClickHouseError;
 use crate::insert::seconds_of;
-use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, LOOKUP_BYTES_MAX, WATCH_INTERVAL};
+use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, WATCH_INTERVAL};
 use crate::row_binary::RowReader;
-use crate::rows::{Row, batches_of};
-use crate::schema::read_columns;
+use crate::schema::check_tables;
 use crate::statement::{Parameters, Statement};
 use basics::{Clock, TenantId, TenantName, Timestamp, error_chain};
-use model::{CollectorId, Signal, Stream, TimeRange};
+use model::{Telemetry, TimeRange};
 use parking_lot::{Mutex, RwLock};
-use record_store::{ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Page, PageRequest, Selection};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use record_store::FetchWatch;
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use streams::StreamCache;
 use tokio::runtime::Handle;
 
-/// Reads the log records and spans of all collectors. Clones share their state.
+/// Reads the telemetry of all collectors. Clones share their state.
 #[derive(Debug, Clone)]
 pub struct ClickHouseStore(Arc<Shared>);
 
@@ -46,30 +49,21 @@ type NamedRuns = (TenantName, Arc<[CommittedRun]>);
 
 #[derive(Debug, Default)]
 struct Committed {
-    runs: HashMap<(TenantId, Signal), NamedRuns>,
+    runs: HashMap<(TenantId, Subject), NamedRuns>,
     /// When their read began; `None` before the first one.
     read_at: Option<Duration>,
 }
 
-/// The records of one tenant and signal at one moment.
+/// One signal of one tenant at one moment. Clones share what they lack.
 #[derive(Debug, Clone)]
-struct Records {
+struct View {
     shared: Arc<Shared>,
-    signal: Signal,
+    signal: Telemetry,
     tenant: String,
     runs: Arc<[CommittedRun]>,
-    /// Only records of these collectors with a higher sequence count.
-    after: BTreeMap<CollectorId, u64>,
+    deletes: Arc<[CommittedRun]>,
     now: Timestamp,
     is_incomplete: Arc<AtomicBool>,
-}
-
-/// The records that one condition selects.
-#[derive(Debug)]
-struct Pages {
-    records: Records,
-    condition: String,
-    parameters: Parameters,
 }
 
 impl ClickHouseStore {
@@ -86,134 +80,66 @@ impl ClickHouseStore {
         &self,
         id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
     ) -> Result<(), ClickHouseError> {
-        let read_at = Some(self.0.clock.monotonic());
-        let mut all: HashMap<(TenantName, Signal), Vec<CommittedRun>> = HashMap::new();
-        for (tenant, signal, run) in read_runs(&self.0.client).await? {
-            all.entry((tenant, signal)).or_default().push(run);
+        let (read_at, client) = (Some(self.0.clock.monotonic()), &self.0.client);
+        if client.cluster.get().is_none() {
+            check_tables(client).await?;
+        }
+        let mut all: HashMap<(TenantName, Subject), Vec<CommittedRun>> = HashMap::new();
+        for (tenant, subject, run) in read_runs(client).await? {
+            all.entry((tenant, subject)).or_default().push(run);
         }
         let runs =
-            all.into_iter().filter_map(|((name, signal), runs)| Some(((id_of(&name)?, signal), (name, runs.into()))));
-        let committed = Committed { runs: runs.collect(), read_at };
-        *self.0.committed.write() = committed;
+            all.into_iter().filter_map(|((name, subject), runs)| Some(((id_of(&name)?, subject), (name, runs.into()))));
+        let new = Committed { runs: runs.collect(), read_at };
+        let mut committed = self.0.committed.write();
+        if committed.read_at <= read_at {
+            *committed = new;
+        }
         Ok(())
     }
-}
 
-impl ExternalStore for ClickHouseStore {
-    fn records(&self, signal: Signal, tenant: TenantId) -> Arc<dyn ExternalRecords> {
+    /// Whether new snapshots show all that was committed before this monotonic time.
+    pub fn shows_commits_until(&self, time: Duration) -> bool {
+        self.0.committed.read().read_at >= Some(time)
+    }
+
+    fn view(&self, signal: Telemetry, tenant: TenantId) -> View {
         let (shared, committed) = (self.0.clone(), self.0.committed.read());
-        let own = committed.runs.get(&(tenant, signal));
-        let (tenant, runs) = own.map(|(name, runs)| (name.to_string(), runs.clone())).unwrap_or_default();
+        let of = |subject| {
+            committed
+                .runs
+                .get(&(tenant, subject))
+                .map(|(name, runs)| (name.to_string(), runs.clone()))
+                .unwrap_or_default()
+        };
+        let ((tenant, runs), (_, deletes)) = (of(Subject::Stored(signal)), of(Subject::Deleted(signal)));
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
         let (now, is_incomplete) = (shared.clock.now(), Arc::new(is_stale.into()));
-        Arc::new(Records { shared, signal, tenant, runs, after: BTreeMap::new(), now, is_incomplete })
+        View { shared, signal, tenant, runs, deletes, now, is_incomplete }
     }
 }
 
-impl ExternalRecords for Records {
-    fn newest_sequences(&self) -> BTreeMap<CollectorId, u64> {
-        let mut newest = BTreeMap::new();
-        for run in self.runs.iter() {
-            let known = newest.entry(run.collector).or_default();
-            *known = run.next_sequence.saturating_sub(1).max(*known);
-        }
-        newest
+impl View {
+    fn client(&self) -> &Client {
+        &self.shared.client
     }
 
-    fn times(&self) -> Option<TimeRange> {
-        covering(self.runs.iter())
-    }
-
-    fn after(&self, sequences: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords> {
-        let mut after = self.after.clone();
-        sequences.iter().for_each(|(id, sequence)| {
-            _ = after.entry(*id).and_modify(|own| *own = *sequence.max(own)).or_insert(*sequence)
-        });
-        Arc::new(Records { after, ..self.clone() })
-    }
-
-    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<Arc<Stream>> {
-        let Some((_, starts)) = self.runs_within(TimeRange { start: Timestamp::MIN, ..range }, range.start) else {
-            return Vec::new();
-        };
-        self.list_streams(starts, watch).map(|(streams, _)| streams.into_values().collect()).unwrap_or_default()
-    }
-
-    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<String> {
-        let Some((runs, starts)) = self.runs_within(range, Timestamp::MIN) else { return Vec::new() };
-        let mut parameters = Parameters::default();
-        let (table, condition) =
-            (self.shared.client.table(self.signal.name()), self.visible(&runs, starts, &mut parameters));
-        let sql = format!("SELECT DISTINCT toString(arrayJoin(attributes.keys)) FROM {table} WHERE {condition}");
-        let response = self.fetch(&Statement { sql, parameters }, Shards::All, LOOKUP_BYTES_MAX, watch);
-        let keys = response.and_then(|rows| {
-            let keys = RowReader(&rows.bytes).all(|row| row.text().map(str::to_owned)).filter(|_| rows.is_whole);
-            keys.or_else(|| self.malformed("its keys are invalid or too many"))
-        });
-        keys.unwrap_or_default()
-    }
-
-    fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
-        let Selection { filter, range, since, judge } = selection;
-        let (runs, starts) = self.runs_within(range, since)?;
-        let mut parameters = Parameters::default();
-        let mut conditions = vec![self.visible(&runs, starts, &mut parameters)];
-        if since > starts.start {
-            let end = "toUnixTimestamp64Nano(time) + toInt128(greatest(duration, 1))";
-            conditions.push(format!("{end} > {}", parameters.number("Int64", since.0)));
-        }
-        let list_streams =
-            || self.list_streams(starts, watch).filter(|(_, are_all)| *are_all).map(|(streams, _)| streams);
-        conditions.push(condition(filter, self.signal, &mut parameters, judge, &list_streams));
-        Some(Box::new(Pages { records: self.clone(), condition: all_of(conditions), parameters }))
-    }
-
-    fn is_incomplete(&self) -> bool {
-        self.is_incomplete.load(Ordering::Relaxed)
-    }
-}
-
-impl Records {
-    /// The runs with records that began in a range and had not ended at `since`, and the times at which those may have begun.
-    fn runs_within(&self, range: TimeRange, since: Timestamp) -> Option<(Vec<CommittedRun>, TimeRange)> {
-        let within = |run: &CommittedRun| {
-            let start = Timestamp(since.0.saturating_sub(run.longest)).max(range.start);
-            let times = run.times.intersect(TimeRange { start, ..range });
-            let has_new =
-                self.after.get(&run.collector).is_none_or(|after| run.next_sequence.saturating_sub(1) > *after);
-            (has_new && !times.is_empty()).then_some(CommittedRun { times, ..*run })
-        };
-        let runs = Vec::from_iter(self.runs.iter().filter_map(within));
-        covering(runs.iter()).map(|starts| (runs, starts))
-    }
-
-    /// The condition for the committed records of some runs that began in a range.
-    fn visible(&self, runs: &[CommittedRun], starts: TimeRange, parameters: &mut Parameters) -> String {
+    /// The conditions for the tenant's rows that some runs have committed, and that have not expired.
+    fn committed_by(&self, runs: &[CommittedRun], parameters: &mut Parameters) -> [String; 3] {
         let ids = parameters.list("UInt64", runs.iter().map(|run| run.run));
         let ends = parameters.list("UInt64", runs.iter().map(|run| run.next_sequence));
-        let conditions = [
+        [
             format!("tenant = {}", parameters.text(&self.tenant)),
-            format!("time >= {} AND time < {}", parameters.time(starts.start.0), parameters.time(starts.end.0)),
             format!("expires > toDateTime({})", parameters.number("UInt32", seconds_of(self.now))),
             format!("sequence < transform(run, {ids}, {ends}, toUInt64(0))"),
-        ];
-        // In this form the index of sequences applies.
-        let of_collector = |id: CollectorId| {
-            let is_own = format!("collector = {}", parameters.number("UInt32", id.0));
-            let is_new = self.after.get(&id).map(|after| format!("sequence > {}", parameters.number("UInt64", after)));
-            all_of([is_own].into_iter().chain(is_new))
-        };
-        let collectors = BTreeSet::from_iter(runs.iter().map(|run| run.collector));
-        let are_new = (!self.after.is_empty()).then(|| any_of(collectors.into_iter().map(of_collector)));
-        all_of(conditions.into_iter().chain(are_new))
+        ]
     }
 
     /// Runs a read on the calling thread. `None` when the watch has ended it, or when it has failed.
     fn fetch(&self, statement: &Statement, shards: Shards, bytes_max: u64, watch: &dyn FetchWatch) -> Option<Rows> {
         tracing::debug!(sql = statement.sql, "reading from ClickHouse");
         let run = async {
-            let mut select =
-                std::pin::pin!(self.shared.client.select(statement, shards, watch.time_left()?, bytes_max));
+            let mut select = std::pin::pin!(self.client().select(statement, shards, watch.time_left()?, bytes_max));
             loop {
                 match tokio::time::timeout(WATCH_INTERVAL, &mut select).await {
                     Ok(result) => return Some(result),
@@ -221,13 +147,31 @@ impl Records {
                 }
             }
         };
-        let error = match tokio::task::block_in_place(|| self.shared.runtime.block_on(run))? {
+        let error = match self.wait(run)? {
             Ok(rows) => return Some(rows),
             Err(error) => error,
         };
         self.note_failure(&error);
         let may_skip = shards == Shards::All && matches!(error, ClickHouseError::Shard(_));
         may_skip.then(|| self.fetch(statement, Shards::Reachable, bytes_max, watch))?
+    }
+
+    /// Like [`View::fetch`], and decodes the rows. Also `None` for a response of more than `bytes_max`, which is no failure.
+    fn fetch_rows<T>(
+        &self,
+        (statement, shards): (&Statement, Shards),
+        bytes_max: u64,
+        watch: &dyn FetchWatch,
+        row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
+    ) -> Option<Vec<T>> {
+        let response = self.fetch(statement, shards, bytes_max, watch).filter(|response| response.is_whole)?;
+        let rows = RowReader(&response.bytes).all(row).or_else(|| self.malformed("a row is invalid"))?;
+        watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
+        Some(rows)
+    }
+
+    fn wait<T>(&self, work: impl Future<Output = T>) -> T {
+        tokio::task::block_in_place(|| self.shared.runtime.block_on(work))
     }
 
     fn note_failure(&self, error: &ClickHouseError) {
@@ -245,51 +189,10 @@ impl Records {
         self.note_failure(&ClickHouseError::Malformed(why));
         None
     }
-}
 
-impl ExternalPages for Pages {
-    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page> {
-        let (records, signal) = (&self.records, self.records.signal);
-        let response = records.fetch(&self.statement(request), Shards::All, request.bytes_max, watch)?;
-        let mut input = RowReader(&response.bytes);
-        let mut rows = Vec::new();
-        while !input.0.is_empty() {
-            match Row::read(&mut input, signal) {
-                Some(row) => rows.push(row),
-                None if response.is_whole => return records.malformed("a record is invalid"),
-                None if rows.is_empty() => {
-                    // One record is larger than a page. Ingestion limits its size.
-                    return self.page(PageRequest { records_max: 1, bytes_max: u64::MAX, ..request }, watch);
-                }
-                None => break,
-            }
-        }
-        let Some((newest, oldest)) = rows.first().zip(rows.last()) else { return Some(Page::default()) };
-        let times = TimeRange { start: Timestamp(oldest.time), end: Timestamp(newest.time.saturating_add(1)) };
-        let streams = records.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
-        let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
-        let Some(batches) = batches else { return records.malformed("a record has an invalid value, or no stream") };
-        let may_follow = !response.is_whole || rows.len() == request.records_max;
-        Some(Page { batches, next: may_follow.then(|| oldest.position()) })
-    }
-}
-
-impl Pages {
-    fn statement(&self, request: PageRequest) -> Statement {
-        let (mut parameters, Records { shared, signal, .. }) = (self.parameters.clone(), &self.records);
-        let is_before = request.before.map(|before| {
-            let (time, sequence) = (parameters.time(before.time.0), parameters.number("UInt64", before.sequence));
-            let collector = parameters.number("UInt32", before.collector.0);
-            format!("time <= {time} AND (time < {time} OR (sequence, collector) < ({sequence}, {collector}))")
-        });
-        let sql = format!(
-            "SELECT {} FROM {} WHERE {} ORDER BY time DESC, sequence DESC, collector DESC LIMIT {}",
-            Vec::from_iter(read_columns(*signal).map(|(name, ..)| name)).join(", "),
-            shared.client.table(signal.name()),
-            all_of([self.condition.clone()].into_iter().chain(is_before)),
-            parameters.number("UInt64", request.records_max),
-        );
-        Statement { sql, parameters }
+    /// Reports that a list could not be fetched, unless the watch has ended the read.
+    fn required<T>(&self, rows: Option<T>, watch: &dyn FetchWatch) -> Option<T> {
+        rows.or_else(|| watch.time_left().and_then(|_| self.malformed("a list is missing or too long")))
     }
 }
 

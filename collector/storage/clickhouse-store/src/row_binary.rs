@@ -5,7 +5,11 @@
 /// Appends values to rows.
 pub(crate) trait RowWriter {
     fn length(&mut self, length: usize);
-    fn text(&mut self, text: &str);
+    fn bytes(&mut self, bytes: &[u8]);
+
+    fn text(&mut self, text: &str) {
+        self.bytes(text.as_bytes());
+    }
 }
 
 impl RowWriter for Vec<u8> {
@@ -17,9 +21,9 @@ impl RowWriter for Vec<u8> {
         self.push(length.to_le_bytes()[0]);
     }
 
-    fn text(&mut self, text: &str) {
-        self.length(text.len());
-        self.extend_from_slice(text.as_bytes());
+    fn bytes(&mut self, bytes: &[u8]) {
+        self.length(bytes.len());
+        self.extend_from_slice(bytes);
     }
 }
 
@@ -48,6 +52,15 @@ impl<'a> RowReader<'a> {
 
     pub(crate) fn i64(&mut self) -> Option<i64> {
         self.fixed().map(i64::from_le_bytes)
+    }
+
+    pub(crate) fn f64(&mut self) -> Option<f64> {
+        self.fixed().map(f64::from_le_bytes)
+    }
+
+    /// An array. It grows as its items are read, so a false length allocates nothing.
+    pub(crate) fn list<T>(&mut self, mut item: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Option<Vec<T>> {
+        (0..self.length()?).map(|_| item(self)).collect()
     }
 
     pub(crate) fn length(&mut self) -> Option<usize> {

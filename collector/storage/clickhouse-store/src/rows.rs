@@ -5,7 +5,7 @@
 use crate::row_binary::{RowReader, RowWriter};
 use crate::words::{is_plain, push_words};
 use basics::{TextHash, Timestamp};
-use model::{AttributeRows, CollectorId, RecordPosition, Signal, Stream, Value, ValueKind};
+use model::{AttributeRows, CollectorId, Record, RecordPosition, Signal, Stream, Value, ValueKind};
 use record_store::ResolvedRecords;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -17,12 +17,13 @@ pub(crate) struct RowContext<'a> {
     pub(crate) tenant: &'a str,
     pub(crate) collector: CollectorId,
     pub(crate) service: &'a str,
+    pub(crate) sender: u64,
     pub(crate) stream: u64,
     /// Unix time in seconds.
     pub(crate) expires: u32,
 }
 
-/// Appends the row of a record.
+/// Appends the row of a record, without the marks of a span or the pattern of a log record.
 pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedRecords, row: usize) {
     let (records, attributes) = (&resolved.records, &resolved.records.attributes);
     let body_kind = records.body_kind.get(row).copied().unwrap_or(ValueKind::Str);
@@ -36,6 +37,7 @@ pub(crate) fn write(out: &mut Vec<u8>, ctx: RowContext<'_>, resolved: &ResolvedR
     }
     out.text(ctx.tenant);
     out.text(ctx.service);
+    out.extend(ctx.sender.to_le_bytes());
     out.extend(ctx.expires.to_le_bytes());
     out.text(&words);
     out.extend(resolved.time[row].to_le_bytes());
@@ -152,6 +154,11 @@ impl<'a> Row<'a> {
         Row { time: 1, sequence: number, stream, ..Row::default() }
     }
 
+    /// The same fields in a probe.
+    pub(crate) fn numbered(self, number: u64) -> Row<'a> {
+        Row { time: 1, sequence: number, collector: CollectorId(0), ..self }
+    }
+
     pub(crate) fn position(&self) -> RecordPosition {
         RecordPosition { time: Timestamp(self.time), sequence: self.sequence, collector: self.collector }
     }
@@ -169,6 +176,65 @@ pub(crate) fn batches_of<'a>(
     }
     let batches = by_collector.into_iter().flat_map(|(id, all)| all.resolved.into_batches(signal, id, all.streams));
     Some(batches.collect())
+}
+
+/// Stored records in the form of a request.
+pub(crate) fn resolved_of(all: &[Record]) -> ResolvedRecords {
+    let text_of = |value: &Value| {
+        let mut text = String::new();
+        // A column holds a string without its quotes.
+        match value {
+            Value::Empty => {}
+            Value::Str(own) => text.push_str(own),
+            Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => {
+                value.write_text_form(&mut text)
+            }
+        }
+        text
+    };
+    let encoded = Vec::from_iter(all.iter().map(|record| {
+        let mut attributes = Vec::new();
+        record
+            .attributes
+            .iter()
+            .for_each(|(key, value)| [&**key, &text_of(value)].into_iter().for_each(|text| attributes.text(text)));
+        (
+            text_of(&record.body),
+            attributes,
+            Vec::from_iter(record.attributes.iter().map(|(_, value)| value.kind() as u8)),
+        )
+    }));
+    let mut gathered = Gathered::default();
+    for (record, (body, attributes, attribute_kinds)) in all.iter().zip(&encoded) {
+        let mut row = Row {
+            time: record.position.time.0,
+            sequence: record.position.sequence,
+            collector: record.position.collector,
+            stream: Arc::as_ptr(&record.stream).addr() as u64,
+            severity: record.severity.0,
+            body,
+            body_kind: record.body.kind() as u8,
+            trace_id: record.trace_id.map_or([0; 16], |id| *id.bytes()),
+            span_id: record.span_id.map_or([0; 8], |id| *id.bytes()),
+            flags: record.flags,
+            dropped_attributes: record.dropped_attributes,
+            attributes,
+            attribute_kinds,
+            observed: record.observed.0,
+            severity_text: &record.severity_text,
+            event_name: &record.event_name,
+            ..Row::default()
+        };
+        if let Some(span) = record.span {
+            (row.duration, row.parent_span_id) =
+                (span.duration_nanos, span.parent_span_id.map_or([0; 8], |id| *id.bytes()));
+            (row.kind, row.status, row.added) = (span.kind.number(), span.status.number(), span.added.0);
+        }
+        let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };
+        gathered.push(signal, &row, &|_| Some(record.stream.clone())).expect("the texts of values can be read back");
+    }
+    gathered.resolved.records.streams = gathered.streams.into_iter().map(Arc::unwrap_or_clone).collect();
+    gathered.resolved
 }
 
 /// The rows of one collector, in columns.

@@ -25,12 +25,14 @@ pub(crate) type Column = (&'static str, &'static str, &'static str);
 const TIME: &str = "DateTime64(9, 'UTC')";
 const NAME: &str = "LowCardinality(String)";
 const PLAIN: &str = "ZSTD(1)";
+const TEXT: &str = "ZSTD(3)";
 const RISING: &str = "Delta, ZSTD(1)";
 
 /// The columns of records that are only written.
-pub(crate) const WRITTEN: [Column; 4] = [
+const WRITTEN: [Column; 5] = [
     ("tenant", NAME, PLAIN),
     ("service", NAME, PLAIN),
+    ("sender", "UInt64", PLAIN),
     ("expires", "DateTime('UTC')", RISING),
     ("words", "String", PLAIN),
 ];
@@ -40,13 +42,13 @@ const COMMON: [Column; 13] = [
     ("collector", "UInt32", PLAIN),
     ("stream", "UInt64", PLAIN),
     ("severity", "UInt8", PLAIN),
-    ("body", "String", PLAIN),
+    ("body", "String", TEXT),
     ("body_kind", "UInt8", PLAIN),
     ("trace_id", "FixedString(16)", PLAIN),
     ("span_id", "FixedString(8)", PLAIN),
     ("flags", "UInt32", PLAIN),
     ("dropped_attributes", "UInt32", PLAIN),
-    ("attributes", "Map(LowCardinality(String), String)", PLAIN),
+    ("attributes", "Map(LowCardinality(String), String)", TEXT),
     ("attribute_kinds", "Array(UInt8)", PLAIN),
 ];
 const OF_LOGS: [Column; 3] = [("observed", TIME, RISING), ("severity_text", NAME, PLAIN), ("event_name", NAME, PLAIN)];
@@ -57,6 +59,35 @@ const OF_SPANS: [Column; 5] = [
     ("status", "UInt8", PLAIN),
     ("added_attributes", "UInt8", PLAIN),
 ];
+
+/// What ClickHouse needs to count and pair spans; see [`record_store::traffic::SpanMarks`].
+const MARKS: [Column; 3] = [("class", NAME, PLAIN), ("roles", "UInt8", PLAIN), ("links", "Array(UInt64)", PLAIN)];
+/// A hash of the pattern of a log record's message; 0 without a message.
+const PATTERN: [Column; 1] = [("pattern", "UInt64", PLAIN)];
+/// The columns of `samples` before the run, in the order of `sample_insert.rs`.
+pub(crate) const SAMPLES: [Column; 10] = [
+    ("tenant", NAME, PLAIN),
+    ("name", NAME, PLAIN),
+    ("series", "UInt64", PLAIN),
+    ("sequence", "UInt64", RISING),
+    ("kind", "UInt8", PLAIN),
+    ("time", "Int64", RISING),
+    ("start", "Int64", PLAIN),
+    ("value", "Float64", PLAIN),
+    ("detail", "String", PLAIN),
+    ("expires", "DateTime('UTC')", RISING),
+];
+/// The columns of `series`.
+pub(crate) const SERIES: [Column; 7] = [
+    ("tenant", NAME, PLAIN),
+    ("name", NAME, PLAIN),
+    ("hour", "Int64", PLAIN),
+    ("series", "UInt64", PLAIN),
+    ("kind", "UInt8", PLAIN),
+    ("labels", "Map(LowCardinality(String), String)", PLAIN),
+    ("expires", "DateTime('UTC')", PLAIN),
+];
+const RUN: Column = ("run", "UInt64", PLAIN);
 
 /// A server that loses power keeps what it has acknowledged.
 const DURABLE: &str = "fsync_after_insert = 1, fsync_part_directory = 1, min_rows_to_fsync_after_merge = 1";
@@ -79,6 +110,12 @@ struct Table {
     engine: (&'static str, &'static str),
     layout: &'static str,
     sharded_by: &'static str,
+}
+
+/// The columns of an insert of records, in the order of `rows.rs`.
+pub(crate) fn written_columns(signal: Signal) -> impl Iterator<Item = Column> {
+    let derived: &[Column] = if signal == Signal::Spans { &MARKS } else { &PATTERN };
+    WRITTEN.into_iter().chain(read_columns(signal)).chain(derived.iter().copied())
 }
 
 /// The columns of records that are written and read, in the order of `rows.rs`.
@@ -109,7 +146,9 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         let local = format!("{name}{}", if cluster.is_some() { "_local" } else { "" });
         let engine = format!("{}{engine}({argument})", if on_cluster.is_empty() { "" } else { "Replicated" });
         let (table, columns) = (create("TABLE", &local), columns.join(",\n    "));
-        all.push(format!("{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}"));
+        // Of two inserts of one version, the second is dropped. Replicated tables do that by default.
+        let window = if name == "documents" { ", non_replicated_deduplication_window = 1000" } else { "" };
+        all.push(format!("{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}{window}"));
         all.extend(cluster.map(|cluster| {
             let engine = format!("Distributed('{cluster}', '{database}', '{local}', {sharded_by})");
             format!("{} AS `{database}`.{local}\nENGINE = {engine}", create("TABLE", name))
@@ -120,29 +159,32 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
     );
     all.push(format!("{} AS\nSELECT toUInt32(arrayJoin(range({copies}))) AS copy", create("VIEW", "copies")));
+    let deleted = format!("`{database}`.deleted{}", if cluster.is_some() { "_local" } else { "" });
     for (name, signal) in [("otel_logs", Signal::Logs), ("otel_traces", Signal::Spans)] {
-        all.push(format!("{} AS\n{}", create("VIEW", name), view(database, signal)));
+        all.push(format!("{} AS\n{}", create("VIEW", name), view(database, &deleted, signal)));
     }
+    all.push(format!("{} AS\n{}", create("VIEW", "metrics"), view_of_samples(database, &deleted)));
     // The last one, so that it shows that all others exist.
-    all.push(format!("{} AS\nSELECT toUInt32({VERSION}) AS version", create("VIEW", "schema_version")));
+    let (view, cluster) = (create("VIEW", "schema_version"), cluster.unwrap_or_default());
+    all.push(format!("{view} AS\nSELECT toUInt32({VERSION}) AS version, '{cluster}' AS cluster"));
     all
 }
 
-fn tables() -> [Table; 5] {
+fn tables() -> [Table; 11] {
+    let defined = |(name, kind, codec): Column| format!("{name} {kind} CODEC({codec})");
     let small = |columns: &[&str]| columns.iter().chain(&["copy UInt32"]).map(|column| (*column).to_owned()).collect();
     let records = |signal: Signal| {
-        let columns = WRITTEN.into_iter().chain(read_columns(signal)).chain([("run", "UInt64", PLAIN)]);
+        let columns = written_columns(signal).chain([RUN]);
         let indexes = [
-            format!("INDEX by_word {SEARCHED} TYPE text(tokenizer = splitByNonAlpha)"),
+            format!(
+                "INDEX by_word {SEARCHED} TYPE text(tokenizer = splitByNonAlpha, posting_list_codec = 'bitpacking')"
+            ),
             "INDEX by_trace trace_id TYPE bloom_filter(0.001) GRANULARITY 1".to_owned(),
             "INDEX by_arrival sequence TYPE minmax GRANULARITY 1".to_owned(),
         ];
         Table {
             name: signal.name(),
-            columns: columns
-                .map(|(name, kind, codec)| format!("{name} {kind} CODEC({codec})"))
-                .chain(indexes)
-                .collect(),
+            columns: columns.map(defined).chain(indexes).collect(),
             engine: ("MergeTree", ""),
             layout: "PARTITION BY toDate(time)\nORDER BY (tenant, time)\nTTL expires",
             sharded_by: match signal {
@@ -154,6 +196,73 @@ fn tables() -> [Table; 5] {
     [
         records(Signal::Logs),
         records(Signal::Spans),
+        Table {
+            name: "samples",
+            columns: SAMPLES.into_iter().chain([RUN]).map(defined).collect(),
+            engine: ("MergeTree", ""),
+            layout: "PARTITION BY intDiv(time, 86400000)\nORDER BY (tenant, name, intDiv(time, 3600000), series, time)\nTTL expires",
+            sharded_by: "series",
+        },
+        Table {
+            name: "series",
+            columns: SERIES.map(defined).into(),
+            engine: ("ReplacingMergeTree", "expires"),
+            layout: "PARTITION BY intDiv(hour, 24)\nORDER BY (tenant, name, series, kind, hour)\nTTL expires",
+            sharded_by: "series",
+        },
+        Table {
+            name: "requests",
+            columns: [
+                "hash UInt64",
+                "checksum UInt64",
+                "received Int64",
+                "sequence UInt64",
+                "run UInt64",
+                "stored DateTime('UTC')",
+            ]
+            .map(str::to_owned)
+            .into(),
+            engine: ("MergeTree", ""),
+            layout: "PARTITION BY toStartOfHour(stored)\nORDER BY hash\nTTL stored + INTERVAL 1 DAY",
+            sharded_by: "hash",
+        },
+        Table {
+            name: "documents",
+            columns: ["name String", "number UInt64", "shard UInt8", "nonce UInt64", "content String CODEC(ZSTD(1))"]
+                .map(str::to_owned)
+                .into(),
+            engine: ("ReplacingMergeTree", "number"),
+            layout: "ORDER BY (name, number % 32)",
+            sharded_by: "shard",
+        },
+        Table {
+            name: "deleted",
+            columns: small(&[
+                "tenant LowCardinality(String)",
+                "signal LowCardinality(String)",
+                "run UInt64",
+                "collector UInt32",
+                "id UInt64 CODEC(Delta, ZSTD(1))",
+                "expires DateTime('UTC')",
+            ]),
+            engine: ("MergeTree", ""),
+            layout: "ORDER BY (run, collector, id)\nTTL expires",
+            sharded_by: "copy",
+        },
+        Table {
+            name: "descriptions",
+            columns: small(&[
+                "tenant String",
+                "name String",
+                "type String",
+                "unit String",
+                "help String",
+                "seen DateTime('UTC')",
+            ]),
+            engine: ("ReplacingMergeTree", "seen"),
+            layout: "ORDER BY (tenant, name)\nTTL seen + INTERVAL 1 DAY",
+            sharded_by: "copy",
+        },
         Table {
             name: "streams",
             columns: small(&[
@@ -197,7 +306,7 @@ fn tables() -> [Table; 5] {
 }
 
 /// The committed records, with the column names of the OpenTelemetry Collector's exporter for ClickHouse.
-fn view(database: &str, signal: Signal) -> String {
+fn view(database: &str, deleted: &str, signal: Signal) -> String {
     let id = |column: &str, name: &str| format!("if(empty({column}), '', lower(hex({column}))) AS {name}");
     let own = match signal {
         Signal::Logs => {
@@ -217,7 +326,27 @@ fn view(database: &str, signal: Signal) -> String {
         "WITH (\n    SELECT maxMap([run], [toUInt64(next_sequence)]) FROM `{database}`.commits WHERE signal = '{name}'\n) AS committed\n\
          SELECT tenant AS Tenant, time AS Timestamp, service AS ServiceName, stream AS StreamId,\n    {trace},\n    {span},\n    {own}\n\
          FROM `{database}`.{name}\n\
-         WHERE sequence < committed.2[indexOf(committed.1, run)] AND expires > now()"
+         WHERE sequence < committed.2[indexOf(committed.1, run)] AND expires > now()\n    \
+         AND (collector, sequence) NOT IN (SELECT collector, id FROM {deleted} WHERE signal = '{name}')"
+    )
+}
+
+/// The committed samples that are floats, with their labels. Stale markers are left out.
+fn view_of_samples(database: &str, deleted: &str) -> String {
+    format!(
+        "WITH (\n    SELECT maxMap([run], [toUInt64(next_sequence)]) FROM `{database}`.commits WHERE signal = 'metrics'\n) AS committed,\n\
+         (\n    SELECT groupUniqArray((run, toInt64(first_time), toInt64(last_time), toUInt64(next_sequence))) FROM `{database}`.commits\n    \
+         WHERE signal = 'deleted metrics'\n) AS deletes\n\
+         SELECT tenant AS Tenant, name AS MetricName, labels AS Labels, fromUnixTimestamp64Milli(time, 'UTC') AS Timestamp, newest AS Value\n\
+         FROM (\n    SELECT tenant, name, series, time, argMax(value, sequence) AS newest FROM `{database}`.samples\n    \
+         WHERE kind = 0 AND sequence < committed.2[indexOf(committed.1, run)] AND expires > now()\n        \
+         AND reinterpretAsUInt64(value) != 0x7ff0000000000002\n        \
+         AND NOT arrayExists(one -> time BETWEEN one.2 AND one.3 AND sequence < one.4\n            \
+         AND (one.1, series) IN (SELECT run, id FROM {deleted} WHERE signal = 'metrics'), deletes)\n    \
+         GROUP BY tenant, name, series, time\n\
+         ) AS visible\n\
+         JOIN (SELECT tenant, name, series, any(labels) AS labels FROM `{database}`.series GROUP BY tenant, name, series) AS named\n\
+         USING (tenant, name, series)"
     )
 }
 
@@ -232,12 +361,9 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     if (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) < SERVER_VERSION_MIN {
         return Err(ClickHouseError::OldServer(server));
     }
-    let statement = Statement::plain(format!("SELECT version FROM {}", client.table("schema_version")));
-    match client.look_up(&statement, Shards::All, |row| row.u32()).await.map(|rows| rows.first().copied()) {
-        Ok(Some(VERSION)) => return Ok(()),
-        Ok(other) => return Err(ClickHouseError::SchemaVersion(other.unwrap_or(0))),
+    match check_tables(client).await {
         Err(ClickHouseError::NoTable(_)) => {}
-        Err(error) => return Err(error),
+        checked => return checked,
     }
     // Behind a load balancer, tables on one server would hold a random share of the records.
     if let Some(cluster) =
@@ -249,7 +375,21 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
         client.execute(&sql, None).await?;
     }
     tracing::info!(database = client.database(), "tables created in ClickHouse");
-    Ok(())
+    check_tables(client).await
+}
+
+/// Checks the version of the tables, and learns the name of their cluster.
+pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError> {
+    let statement = Statement::plain(format!("SELECT version, cluster FROM {}", client.table("schema_version")));
+    let found = client.look_up(&statement, Shards::All, |row| Some((row.u32()?, row.text()?.to_owned()))).await?;
+    match found.into_iter().next().unwrap_or_default() {
+        (VERSION, cluster) if cluster.is_empty() || is_identifier(&cluster) => {
+            client.cluster.get_or_init(|| cluster);
+            Ok(())
+        }
+        (VERSION, _) => Err(ClickHouseError::Malformed("the name of the cluster is invalid")),
+        (other, _) => Err(ClickHouseError::SchemaVersion(other)),
+    }
 }
 
 /// Fails unless every shard answers.

@@ -1,6 +1,6 @@
-//! The other collectors of a bucket, as the stores and the results of this process know them.
+//! Other collectors, as the stores and the results of this process know them: the replicas of a read-only process, and missing data.
 //!
-//! Not done here: reading the bucket. `replication` does that, and keeps these up to date.
+//! Not done here: keeping these up to date (`replication`, `clickhouse-writer`).
 
 use basics::{TenantId, Timestamp};
 use model::{CollectorId, TimeRange};
@@ -40,7 +40,7 @@ pub struct Missing {
     pub since: Option<Timestamp>,
 }
 
-/// All data that answers lack at present. Empty without a bucket.
+/// All data that answers lack at present. Empty for a collector that works alone.
 #[derive(Debug, Default)]
 pub struct MissingData(RwLock<Vec<Missing>>);
 

@@ -53,6 +53,8 @@ pub struct LiveSeries {
     /// The position of the write-ahead log after the last request that was added. Locked while points are added, so
     /// that a snapshot ends at one position.
     next: Mutex<u64>,
+    /// See [`LiveSeries::last_totals`].
+    last_totals: Mutex<Option<(u64, Timestamp)>>,
     counting_panics: AtomicU64,
     /// The name of this collector, if it is one of several.
     collector: OnceLock<Arc<str>>,
@@ -143,6 +145,7 @@ impl LiveSeries {
             memory: Mutex::default(),
             tables: Mutex::default(),
             next: Mutex::default(),
+            last_totals: Mutex::default(),
             counting_panics: AtomicU64::new(0),
             collector: OnceLock::new(),
             peers: OnceLock::new(),
@@ -220,7 +223,7 @@ impl LiveSeries {
 
     /// Call it after the last replayed request, and before the first new one. Until then scrapers see no counted series.
     pub fn end_replay(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
-        self.write_all(sink_of, |table, sink| {
+        self.write_all(now, sink_of, |table, sink| {
             with_label(self.collector.get(), sink, &mut |sink| table.end_replay(now, sink))
         });
     }
@@ -228,22 +231,28 @@ impl LiveSeries {
     /// Passes the totals of counted series, and the information about sources, to the history. Call it about every
     /// [`RECORD_EVERY`](crate::limits::RECORD_EVERY).
     pub fn record_own(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
-        self.write_all(sink_of, |table, sink| {
+        self.write_all(now, sink_of, |table, sink| {
             with_label(self.collector.get(), sink, &mut |sink| table.record_counted(now, sink));
             table.record_sources(now, sink);
         });
     }
 
+    /// The position of the write-ahead log and the time at which this process last recorded the totals of counted series.
+    pub fn last_totals(&self) -> Option<(u64, Timestamp)> {
+        *self.last_totals.lock()
+    }
+
     fn write_all(
         &self,
+        now: Timestamp,
         mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink)),
         write: impl Fn(&mut Table, &mut dyn SeriesSink),
     ) {
-        self.still(|| {
-            for (tenant, table) in self.tables() {
-                sink_of(tenant, &mut |sink| self.count(&table, |table| write(table, sink)));
-            }
-        });
+        let next = self.next.lock();
+        for (tenant, table) in self.tables() {
+            sink_of(tenant, &mut |sink| self.count(&table, |table| write(table, sink)));
+        }
+        *self.last_totals.lock() = Some((*next, now));
     }
 
     /// The services of a tenant that had data counted as [`OTHER`](crate::OTHER) within the last hour, the largest count first.

@@ -36,7 +36,7 @@ impl SeriesDelete {
 
     fn series_in(
         &self,
-        mut snapshot: SeriesSnapshot,
+        snapshot: &mut SeriesSnapshot,
         watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, SeriesError> {
         let mut series = BTreeSet::new();
@@ -51,11 +51,11 @@ impl SeriesDelete {
 impl MetricStore {
     /// The series that a delete would affect. Parts in quarantine are not searched.
     pub fn matching(&self, delete: &SeriesDelete, watch: &dyn QueryWatch) -> Result<BTreeSet<LabelSet>, SeriesError> {
-        delete.series_in(self.snapshot(delete.tenant), watch)
+        delete.series_in(&mut self.snapshot(delete.tenant), watch)
     }
 
-    /// Durably deletes everything that matches and was written before the call, and returns the series, with those that other
-    /// collectors are to delete. After an error nothing is deleted, unless the manifest is in doubt.
+    /// Durably deletes everything that matches and was written before the call, and returns the series. After an error
+    /// nothing is deleted, unless the manifest or the database is in doubt. A database must have been sent all that is to be deleted.
     ///
     /// `between_writes` calls its argument while no thread writes, and returns its result. The newest values are asked for only
     /// after the search and the limits have passed, so that is when the caller drops those of the series.
@@ -66,53 +66,29 @@ impl MetricStore {
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
         watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
-        self.hide(self.matching(delete, watch)?, delete, now, between_writes, watch)
-    }
-
-    /// Like [`MetricStore::delete`], without reading the data of other collectors, which may be damaged or out of reach.
-    pub fn delete_own(
-        &self,
-        delete: &SeriesDelete,
-        now: Timestamp,
-        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QueryWatch,
-    ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
-        self.hide(delete.series_in(self.own_snapshot(delete.tenant), watch)?, delete, now, between_writes, watch)
-    }
-
-    fn hide(
-        &self,
-        series: BTreeSet<LabelSet>,
-        delete: &SeriesDelete,
-        now: Timestamp,
-        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QueryWatch,
-    ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
-        self.delete_by_hashes(series.iter().map(stored_hash).collect(), delete, now, between_writes, watch)?;
-        Ok(series)
-    }
-
-    /// Like [`MetricStore::delete`] without a search, for series that another collector has found. The selectors are not used.
-    pub fn delete_by_hashes(
-        &self,
-        hashes: Vec<u128>,
-        delete: &SeriesDelete,
-        now: Timestamp,
-        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QueryWatch,
-    ) -> Result<(), MetricStoreError> {
-        self.store.check_room_to_hide(hashes.len())?;
-        let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);
-        // A freeze fails only while an earlier head waits for its seal.
-        while !between_writes(freeze) {
-            watch.worked(0)?;
+        let mut snapshot = self.snapshot(delete.tenant);
+        let series = delete.series_in(&mut snapshot, watch)?;
+        self.store.check_room_to_hide(series.len())?;
+        if let Some(external) = &snapshot.external {
+            external
+                .delete(&series, (delete.first_ms, delete.last_ms))
+                .map_err(|(class, why)| MetricStoreError::External(class, why))?;
+            // The caller drops the newest values when it is asked for them.
+            between_writes(&|_, newest| !newest().is_empty());
+        } else {
+            let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);
+            // A freeze fails only while an earlier head waits for its seal.
+            while !between_writes(freeze) {
+                watch.worked(0)?;
+                self.seal()?;
+            }
             self.seal()?;
         }
-        self.seal()?;
         let [time_min, time_max] =
             [delete.first_ms, delete.last_ms].map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
+        let hashes = series.iter().map(stored_hash).collect();
         self.store.hide_series(DeletedSeries { tenant: delete.tenant, series: hashes, time_min, time_max, now })?;
-        Ok(())
+        Ok(series)
     }
 
     /// Makes the next merges remove a tenant's deleted samples from disk without the usual delay. False when none is left.

@@ -13,9 +13,9 @@ pub enum MetricStoreError {
     /// The series of a delete could not be found.
     #[error(transparent)]
     Search(#[from] model::SeriesError),
-    /// The recorded changes of another collector cannot be read.
-    #[error("the recent samples of a collector cannot be read; a newer version may have written them")]
-    Changes,
+    /// A database has not taken a delete.
+    #[error("{1}")]
+    External(ErrorClass, String),
     /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
@@ -35,10 +35,11 @@ impl MetricStoreError {
     pub fn class(&self) -> ErrorClass {
         match self {
             MetricStoreError::Store(error) => error.class(),
+            MetricStoreError::External(class, _) => *class,
             MetricStoreError::Search(model::SeriesError::Stopped(_)) => ErrorClass::Overloaded,
-            MetricStoreError::Search(model::SeriesError::Damaged(_))
-            | MetricStoreError::Changes
-            | MetricStoreError::Newest { .. } => ErrorClass::Corrupt,
+            MetricStoreError::Search(model::SeriesError::Damaged(_)) | MetricStoreError::Newest { .. } => {
+                ErrorClass::Corrupt
+            }
         }
     }
 }

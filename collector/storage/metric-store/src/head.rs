@@ -11,7 +11,6 @@
 //!
 //! Start at [`HeadWriter`].
 
-use crate::changes::{BatchRecorder, Change};
 use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, OVERFULL_SHARE, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
 use crate::open_samples::OpenSamples;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
@@ -22,7 +21,6 @@ use model::{
     BucketLayout, Exemplar, LabelSet, NAME_LABEL, NativeHistogram, Sample, SampleValue, SeriesNumber, SeriesSink,
 };
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -264,13 +262,13 @@ impl Head {
 
 /// Takes samples of one tenant. It holds the head's lock, so it should live for one batch only.
 pub(crate) struct HeadWriter<'a> {
-    /// Dropped before the lock, so that batches are recorded in the order in which they were written.
-    recorder: Option<BatchRecorder<'a>>,
     table: RwLockWriteGuard<'a, Table>,
     tenant: TenantId,
     hash: &'a LabelHash,
     /// In a replay: the memory budget of the run that acknowledged the samples.
     pub(crate) replay_budget_bytes: Option<u64>,
+    /// The head lasts a moment, so its series are new only to it. They are not refused when the budget is full just then.
+    pub(crate) is_brief: bool,
     /// Series that were refused for lack of memory.
     pub(crate) refused_series: u64,
     /// Samples that a part cannot store, because of their time or their number of buckets.
@@ -278,15 +276,18 @@ pub(crate) struct HeadWriter<'a> {
 }
 
 impl<'a> HeadWriter<'a> {
-    pub(crate) fn new(
-        head: &'a Head,
-        tenant: TenantId,
-        hash: &'a LabelHash,
-        recorder: Option<BatchRecorder<'a>>,
-    ) -> HeadWriter<'a> {
+    pub(crate) fn new(head: &'a Head, tenant: TenantId, hash: &'a LabelHash) -> HeadWriter<'a> {
         let mut table = head.write();
         table.writes = table.writes.wrapping_add(1);
-        HeadWriter { recorder, table, tenant, hash, replay_budget_bytes: None, refused_series: 0, refused_samples: 0 }
+        HeadWriter {
+            table,
+            tenant,
+            hash,
+            replay_budget_bytes: None,
+            is_brief: false,
+            refused_series: 0,
+            refused_samples: 0,
+        }
     }
 
     /// The memory that the series of all tenants take, without their samples.
@@ -300,21 +301,10 @@ impl<'a> HeadWriter<'a> {
             // The series of one request fitted into that run's share, and the head is spilled between requests.
             Some(budget_bytes) => all.used < 2 * all.limit + budget_bytes / SERIES_SHARE_OF_BUDGET,
             None => {
-                all.room_for(self.table.tenant_bytes.get(&self.tenant).copied().unwrap_or(0)) > 0 && self.table.charge()
+                all.room_for(self.table.tenant_bytes.get(&self.tenant).copied().unwrap_or(0)) > 0
+                    && (self.table.charge() || self.is_brief)
             }
         }
-    }
-
-    /// Records a write to a series, after its labels if it is the first in this head. Call it before the write.
-    #[inline]
-    fn record<'c>(&mut self, series: SeriesNumber, change: impl FnOnce(u32) -> Change<'c>) {
-        let Some(recorder) = &mut self.recorder else { return };
-        let Some(place) = self.table.place_of(series) else { return };
-        let slot = &self.table.slots[place as usize];
-        if slot.open.is_none() {
-            recorder.record(&Change::Series { slot: place, labels: Cow::Borrowed(&slot.labels) });
-        }
-        recorder.record(&change(place));
     }
 }
 
@@ -338,11 +328,6 @@ impl SeriesSink for HeadWriter<'_> {
             self.refused_samples += 1;
             return true;
         };
-        let Sample { time_ms, start_ms, value } = sample;
-        self.record(series, |slot| match value {
-            SampleValue::Float(value) => Change::Float { slot, time_ms, start_ms, value },
-            SampleValue::Histogram(value) => Change::Histogram { slot, time_ms, start_ms, value: Cow::Borrowed(value) },
-        });
         self.table.append(series, buckets, |open| open.push(sample))
     }
 
@@ -352,8 +337,24 @@ impl SeriesSink for HeadWriter<'_> {
         if !is_storable {
             return true;
         }
-        self.record(series, |slot| Change::Exemplar { slot, exemplar: Cow::Borrowed(exemplar) });
         self.table.append(series, EXEMPLAR_BUCKETS, |open| open.push_exemplar(exemplar))
+    }
+}
+
+/// Drops all samples. Its number is that of no series, and not the highest, by which writers remember a refusal.
+pub(crate) struct MutedSink;
+
+impl SeriesSink for MutedSink {
+    fn series(&mut self, _: &LabelSet) -> Option<SeriesNumber> {
+        Some(SeriesNumber(u64::MAX - 1))
+    }
+
+    fn append_sample(&mut self, _: SeriesNumber, _: Sample<'_>) -> bool {
+        true
+    }
+
+    fn append_exemplar(&mut self, _: SeriesNumber, _: &Exemplar) -> bool {
+        true
     }
 }
 

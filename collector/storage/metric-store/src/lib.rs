@@ -14,17 +14,17 @@
 //!   ([`MetricStore::read_newest`]) belongs to exactly that position;
 //! - an unreadable part fails only the queries that need it, with [`model::SeriesError::Damaged`].
 //!
-//! With a bucket, a snapshot also holds the series of the other collectors (`changes.rs`, `replica.rs`).
+//! With a database, new samples go there instead of into parts (`external.rs`). A read-only process shows the parts of others (`replica.rs`).
 //!
 //! Not done here: the write-ahead log, protocols, PromQL. The caller provides the threads: one writes, one seals and expires, one
 //! merges, and any number run queries.
 //!
 //! Start at [`MetricStore`], then `head.rs` and `snapshot.rs`.
 
-mod changes;
 mod classic;
 mod delete;
 mod error;
+mod external;
 mod head;
 pub mod limits;
 mod newest_file;
@@ -35,13 +35,13 @@ mod series_kind;
 mod snapshot;
 mod store;
 
-pub use changes::{Changes, MetricDescription};
 pub use classic::ClassicView;
 pub use delete::{FreezeNow, SeriesDelete};
 pub use engine::series::stored_hash;
 pub use error::MetricStoreError;
+pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, StoredSamples};
 pub use head::HeadStats;
-pub use replica::{MetricReplica, fuzz_changes};
+pub use replica::MetricReplica;
 pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreSettings};
 

@@ -24,11 +24,6 @@ pub(crate) const OVERFULL_SHARE: u64 = 8;
 pub(crate) const SERIES_AT_ONCE: usize = 1_024;
 /// The head reserves memory in steps of this size.
 pub(crate) const CHARGE_BYTES: u64 = MIB;
-/// Recorded changes that may wait for the bucket: 15 seconds of 100,000 samples a second. Beyond that, recording stops until the
-/// next head begins.
-pub(crate) const CHANGES_BYTES_MAX: u64 = 32 * MIB;
-/// A large batch is recorded in frames of about this size. A follower locks its head for one frame at a time.
-pub(crate) const CHANGES_FRAME_BYTES: usize = 128 * 1024;
 /// A query starts to fetch this many parts ahead of the one that it reads, if they are only in a bucket.
 pub(crate) const PARTS_AHEAD: usize = 8;
 /// A query checks its deadline after this many samples.

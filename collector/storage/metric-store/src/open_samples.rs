@@ -256,23 +256,6 @@ impl OpenSamples {
         }
         each(slice)
     }
-
-    /// A copy with only the samples and exemplars in these ranges, which do not overlap.
-    pub(crate) fn within(&self, ranges: &[(i64, i64)]) -> OpenSamples {
-        let (mut kept, mut slice) = (OpenSamples::new(), Samples::default());
-        for range in ranges {
-            let Ok(()) = self.unpack::<std::convert::Infallible>(*range, &mut slice, &mut |slice| {
-                for sample in slice.iter() {
-                    kept.push(sample);
-                }
-                Ok(())
-            });
-            for exemplar in self.exemplars(*range) {
-                kept.push_exemplar(exemplar);
-            }
-        }
-        kept
-    }
 }
 
 /// The bytes that are still to be read, and what their next sample is compared with.

@@ -1,23 +1,25 @@
 //! The series of one tenant at one moment: which there are, and their samples.
 //!
-//! Series are found in the parts, oldest first, then in the heads; equal label sets are one series. The unsealed samples of a series
+//! Series are found in the parts, oldest first, then in a database, then in the heads; equal label sets are one series. The unsealed samples of a series
 //! are copied when it is first found, so repeated reads return the same samples.
 //!
 //! Start at [`SeriesSnapshot::find`] and [`SeriesSnapshot::read`], which are those of [`SeriesSource`].
 
 mod corrections;
+mod fetched;
 mod labels;
 mod late_deltas;
 mod read;
 mod series_table;
 
+use crate::external::{ExternalSeries, FetchedSeries};
 use crate::head::{Head, Moment, Slot};
 use crate::limits::PARTS_AHEAD;
 use crate::open_samples::OpenSamples;
 use crate::series_kind::{LiveSeriesPart, SeriesKind};
 use basics::{TenantId, TextHash, error_chain};
 use engine::manifest::PartEntry;
-use engine::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
+use engine::series::{FoundRow, GroupFinder, LabelHash, PartDeletes, RowKinds};
 use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection,
@@ -32,14 +34,15 @@ use std::sync::Arc;
 /// The series of one tenant at one moment.
 #[derive(Default)]
 pub struct SeriesSnapshot {
-    /// The heads of all collectors, each with its number for the tenant and the mark of what the snapshot contains.
+    /// Each with its number for the tenant, and the mark of what the snapshot contains.
     heads: Vec<(Arc<Head>, TenantId, Moment)>,
-    /// For each head, the deletes that its collector has not applied yet.
-    head_deletes: Vec<PartDeletes>,
+    pub(crate) external: Option<Arc<dyn ExternalSeries>>,
+    /// The hash by which heads and parts know their series.
+    pub(crate) hash: LabelHash,
     /// Collector by collector, in order of arrival.
     parts: Vec<Arc<LiveSeriesPart>>,
-    /// The tombstones of each collector, after the number of its first part, and the deletes that it has not applied yet.
-    deleted_series: Vec<(usize, SeriesTombstones, PartDeletes)>,
+    /// The tombstones of each collector, after the number of its first part.
+    deleted_series: Vec<(usize, SeriesTombstones)>,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     found: RwLock<Vec<Arc<Sources>>>,
@@ -53,6 +56,8 @@ pub struct SeriesSnapshot {
 pub(crate) struct Sources {
     /// Part, row group and row.
     rows: Vec<(u32, u32, u32)>,
+    /// The series that were found with it in the database, sorted, and its place among them.
+    external: Option<(Arc<[LabelSet]>, usize)>,
     open: Vec<Arc<OpenSamples>>,
 }
 
@@ -86,7 +91,8 @@ fn hold(watch: &dyn QueryWatch, series: usize) -> Result<(), SeriesError> {
 impl SeriesSnapshot {
     /// False when the tenant has no series at all.
     pub fn has_samples(&self) -> bool {
-        !self.parts.is_empty() || self.heads.iter().any(|(head, tenant, _)| head.has_tenant(*tenant))
+        let has_external = self.external.as_ref().is_some_and(|external| !external.is_empty());
+        has_external || !self.parts.is_empty() || self.heads.iter().any(|(head, tenant, _)| head.has_tenant(*tenant))
     }
 
     /// Adds the data of one collector, which has this number for the tenant.
@@ -95,26 +101,23 @@ impl SeriesSnapshot {
         tenant: TenantId,
         heads: impl IntoIterator<Item = (Moment, Arc<Head>)>,
         view: TenantView<SeriesKind, H>,
-        requested: PartDeletes,
     ) {
-        self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
-        self.head_deletes.resize(self.heads.len(), requested.clone());
-        self.deleted_series.push((self.parts.len(), view.deleted_series, requested));
+        self.add_heads(tenant, heads);
+        self.deleted_series.push((self.parts.len(), view.deleted_series));
         self.parts.extend(view.parts.iter().cloned());
         self.quarantined.extend(view.quarantined);
+    }
+
+    pub(crate) fn add_heads(&mut self, tenant: TenantId, heads: impl IntoIterator<Item = (Moment, Arc<Head>)>) {
+        self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
     }
 
     /// The tombstones that may hide samples of a part.
     fn deletes_of(&self, part: u32) -> PartDeletes {
         let part = part as usize;
         let owner = self.deleted_series.iter().rfind(|(first, ..)| *first <= part);
-        let (_, tombstones, requested) = owner.expect("the first collector's parts begin at 0");
-        tombstones.of_part(&self.parts[part]).with(requested)
-    }
-
-    /// What deletes have left of a range in one series of a head. `None` when they have removed none.
-    fn left_in_head(&self, head: usize, slot: &Slot, range: (i64, i64)) -> Option<Vec<(i64, i64)>> {
-        self.head_deletes[head].left_of(slot.labels.iter().map(|(name, value)| (&**name, &**value)), range)
+        let (_, tombstones) = owner.expect("the first collector's parts begin at 0");
+        tombstones.of_part(&self.parts[part])
     }
 
     /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
@@ -136,6 +139,20 @@ impl SeriesSnapshot {
             damage.push(what);
         }
         Ok(())
+    }
+
+    /// Reads from the database, if there is one, and deals with its failure as with a part that cannot be fetched.
+    fn ask<T: Default>(
+        &self,
+        read: impl FnOnce(&dyn ExternalSeries) -> Result<T, SeriesError>,
+    ) -> Result<T, SeriesError> {
+        let Some(external) = &self.external else { return Ok(T::default()) };
+        let (found, what) = (read(&**external)?, "some samples could not be fetched from ClickHouse; try again");
+        match (external.is_incomplete(), &self.damage) {
+            (false, _) => Ok(found),
+            (true, Some(_)) => self.miss(what.to_owned()).map(|()| found),
+            (true, None) => Err(SeriesError::Stopped(what.to_owned())),
+        }
     }
 
     fn miss_part(&self, part: &LiveSeriesPart, error: &PartError) -> Result<(), SeriesError> {
@@ -215,16 +232,12 @@ impl SeriesSnapshot {
             head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let range = (selection.first_ms, selection.last_ms);
-                let is_deleted = || {
-                    let left = self.left_in_head(number, slot, range);
-                    left.is_some_and(|left| !left.iter().any(|range| open.meets(kinds, *range)))
-                };
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
                     let value = slot.labels.value(&matcher.name);
                     let cached = value.and_then(|value| known.get(&value.as_ptr().addr()));
                     cached.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
                 };
-                match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) && !is_deleted() {
+                match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) {
                     true => each(number, place, slot, open),
                     false => Ok(()),
                 }
@@ -294,6 +307,16 @@ impl SeriesSnapshot {
             let known = found.len() - (table.sources.len() - before);
             watch.holds(-signed(known).saturating_mul(FOUND_BYTES))
         })?;
+        let mut external = self.ask(|external| external.find(selection, kinds, watch))?;
+        hold(watch, external.len())?;
+        external.retain(|labels| may_add || table.find(self.hash.of(labels), &|known| known == labels).is_some());
+        external.sort_by(compare);
+        let external: Arc<[LabelSet]> = external.into();
+        for (place, labels) in external.iter().enumerate() {
+            let hash = self.hash.of(labels);
+            let series = table.find(hash, &|known| known == labels).unwrap_or_else(|| table.add(hash, labels.clone()));
+            table.sources[series].external = Some((external.clone(), place));
+        }
         self.each_open(selection, kinds, watch, &mut |head, place, slot, open| {
             let series = match table.find(slot.hash, &|labels| *labels == slot.labels) {
                 Some(series) => series,
@@ -304,8 +327,7 @@ impl SeriesSnapshot {
                 Entry::Occupied(taken) => taken.get().clone(),
                 Entry::Vacant(free) => {
                     watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
-                    let left = self.left_in_head(head, slot, (i64::MIN, i64::MAX));
-                    free.insert(Arc::new(left.map_or_else(|| open.clone(), |left| open.within(&left)))).clone()
+                    free.insert(Arc::new(open.clone())).clone()
                 }
             };
             table.sources[series].open.push(taken);
@@ -334,6 +356,20 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesError> {
         Ok(self.collect(selection, RowKinds::ALL, None, watch)?.labels)
+    }
+
+    /// Calls `each` with the samples of every series in a range of milliseconds, without corrections applied, and then with the exemplars.
+    pub fn each_stored(
+        &self,
+        (first_ms, last_ms): (i64, i64),
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(&LabelSet, &FetchedSeries) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        let selection = SeriesSelection { matchers: Vec::new(), first_ms, last_ms };
+        self.read_stored(&selection, &self.collect(&selection, RowKinds::SAMPLES, None, watch)?, watch, each)?;
+        let mut exemplars = self.exemplars(&selection, watch)?.into_iter();
+        exemplars
+            .try_for_each(|(labels, exemplars)| each(&labels, &FetchedSeries { exemplars, ..FetchedSeries::default() }))
     }
 
     /// Like [`SeriesSource::find`], for the series that may have histograms in the range. Reading them returns their floats too.

@@ -7,8 +7,8 @@
 //! Start at [`MetricStore::write`], [`MetricStore::freeze`] and [`MetricStore::snapshot`].
 
 use crate::MetricStoreError;
-use crate::changes::{Changes, MetricDescription, Recorder};
-use crate::head::{Head, HeadStats, HeadWriter};
+use crate::external::External;
+use crate::head::{Head, HeadStats, HeadWriter, MutedSink};
 use crate::limits::{
     GROUP_SHARE_OF_BUDGET, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, SERIES_SHARE_OF_BUDGET, WRITE_BYTES_PER_SAMPLE,
 };
@@ -17,7 +17,7 @@ use crate::replica::MetricReplica;
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{Disk, MemoryBudget, SharedBytes, TenantId};
-use engine::series::{LabelHash, PartDeletes, SeriesSettings};
+use engine::series::{LabelHash, SeriesSettings};
 use engine::{Lifecycle, RemoteParts, Replicas, SealReport, Store, StoreBackup, StoreCheck};
 use model::SeriesSink;
 use std::path::{Path, PathBuf};
@@ -57,12 +57,12 @@ pub struct MetricStore {
     dir: PathBuf,
     hash: LabelHash,
     budget: MemoryBudget,
-    recorder: OnceLock<Recorder>,
+    pub(crate) external: OnceLock<External>,
     replicas: Replicas<MetricReplica>,
     refused_series: AtomicU64,
     refused_samples: AtomicU64,
     /// What the series of the active head took after the last write. Read without the head's lock.
-    series_bytes: AtomicU64,
+    pub(crate) series_bytes: AtomicU64,
     /// See [`MetricStore::set_replay_budget`]; 0 outside a replay.
     replay_budget_bytes: AtomicU64,
 }
@@ -85,14 +85,14 @@ impl MetricStore {
         let kind = SeriesKind::new(settings, hash.clone());
         let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
         let (refused_series, refused_samples, series_bytes, replay_budget_bytes) = Default::default();
-        let (dir, budget, (recorder, replicas)) = (dir.to_path_buf(), budget.clone(), Default::default());
+        let (dir, budget, (external, replicas)) = (dir.to_path_buf(), budget.clone(), Default::default());
         Ok(MetricStore {
             store,
             disk,
             dir,
             hash,
             budget,
-            recorder,
+            external,
             replicas,
             refused_series,
             refused_samples,
@@ -135,8 +135,12 @@ impl MetricStore {
     ///
     /// The number of a series stays valid for six seals after its last sample; then [`SeriesSink::append`] reports it as unknown.
     pub fn write<T>(&self, tenant: TenantId, batch: impl FnOnce(&mut dyn SeriesSink) -> T) -> T {
-        let (head, recorder) = (self.store.active_head(), self.recorder.get().and_then(|all| all.batch(tenant)));
-        let mut writer = HeadWriter::new(&head, tenant, &self.hash, recorder);
+        if self.external.get().is_some_and(|external| external.is_muted.load(Ordering::Relaxed)) {
+            return batch(&mut MutedSink);
+        }
+        let head = self.external.get().map_or_else(|| self.store.active_head(), |external| external.heads().0);
+        let mut writer = HeadWriter::new(&head, tenant, &self.hash);
+        writer.is_brief = self.external.get().is_some();
         writer.replay_budget_bytes = Some(self.replay_budget_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes > 0);
         let result = batch(&mut writer);
         self.series_bytes.store(writer.series_bytes(), Ordering::Relaxed);
@@ -177,6 +181,7 @@ impl MetricStore {
     /// The series of a tenant at this moment, including those of other collectors.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut snapshot = self.own_snapshot(tenant);
+        self.external.get().into_iter().for_each(|external| external.add_to(&mut snapshot, tenant));
         for (peer, replica) in self.replicas.all().iter() {
             if let Some(tenant) = peer.tenant(tenant) {
                 replica.add_to(&mut snapshot, tenant);
@@ -185,11 +190,12 @@ impl MetricStore {
         snapshot
     }
 
-    /// Like [`MetricStore::snapshot`], for the series that this collector took in.
+    /// Like [`MetricStore::snapshot`], for the series that this collector stores itself.
     pub fn own_snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut view = self.store.tenant_view(tenant, |head| (head.moment(), head.clone()));
         let mut snapshot = SeriesSnapshot::default();
-        snapshot.add(tenant, std::mem::take(&mut view.heads), view, PartDeletes::default());
+        snapshot.hash = self.hash.clone();
+        snapshot.add(tenant, std::mem::take(&mut view.heads), view);
         snapshot
     }
 
@@ -198,59 +204,25 @@ impl MetricStore {
         &self.replicas
     }
 
-    /// An empty replica whose heads are charged to `budget`. It shares the cache of indexes with this store.
-    pub fn new_replica(&self, remote: Arc<dyn RemoteParts>, budget: &MemoryBudget) -> MetricReplica {
-        MetricReplica::new(self.store.kind().for_replica(), self.hash.clone(), remote, budget)
-    }
-
-    /// Starts to record writes for [`MetricStore::take_changes`]. Call it before the first write.
-    pub fn record_changes(&self) {
-        self.recorder.get_or_init(|| Recorder::new(self.sealed(), &self.budget));
-    }
-
-    /// Tells replicas that the head lacks samples until the write-ahead log is replayed, or no longer does.
-    pub fn set_replaying(&self, is_replaying: bool) {
-        if let Some(recorder) = self.recorder.get() {
-            recorder.set_replaying(is_replaying);
-        }
-    }
-
-    /// Takes about `bytes_max` of the recorded changes. Replicas need all of them, in order.
-    pub fn take_changes(&self, bytes_max: usize) -> Changes {
-        let none = || Changes { base: self.sealed(), is_only_own: true, ..Changes::default() };
-        self.recorder.get().map_or_else(none, |recorder| recorder.take(bytes_max))
-    }
-
-    /// True when replicas lack samples of the active head, and can get them only as parts.
-    pub fn is_seal_awaited(&self) -> bool {
-        self.recorder.get().is_some_and(Recorder::needs_new_head)
-    }
-
-    /// Tells replicas what senders said about the metrics of each tenant. `all` is called only if changes are recorded.
-    pub fn describe(&self, all: impl FnOnce() -> Vec<(TenantId, Vec<MetricDescription>)>) {
-        if let Some(recorder) = self.recorder.get() {
-            all().into_iter().for_each(|(tenant, descriptions)| recorder.describe(tenant, descriptions));
-        }
-    }
-
-    /// What senders told other collectors about the metrics of a tenant, for each of these collectors.
-    pub fn descriptions_of_peers(&self, tenant: TenantId) -> Vec<Arc<[MetricDescription]>> {
-        let replicas = self.replicas.all();
-        replicas.iter().filter_map(|(peer, replica)| Some(replica.descriptions(peer.tenant(tenant)?))).collect()
+    /// An empty replica, which shares the cache of indexes with this store.
+    pub fn new_replica(&self, remote: Arc<dyn RemoteParts>) -> MetricReplica {
+        MetricReplica::new(self.store.kind().for_replica(), remote, &self.budget)
     }
 
     /// What the store holds in memory.
     pub fn head_stats(&self) -> HeadStats {
-        let (frozen, active) = self.store.heads();
-        let (frozen, active) = (frozen.map(|head| head.stats()).unwrap_or_default(), active.stats());
-        HeadStats {
-            series: active.series,
-            tenants: active.tenants,
-            samples: active.samples + frozen.samples,
-            buckets: active.buckets + frozen.buckets,
-            bytes: active.bytes + frozen.bytes,
-            uncharged_bytes: active.uncharged_bytes + frozen.uncharged_bytes,
-        }
+        let own = || {
+            let (frozen, active) = self.store.heads();
+            (active, Vec::from_iter(frozen))
+        };
+        let (active, earlier) = self.external.get().map_or_else(own, External::heads);
+        earlier.iter().map(|head| head.stats()).fold(active.stats(), |all, head| HeadStats {
+            samples: all.samples + head.samples,
+            buckets: all.buckets + head.buckets,
+            bytes: all.bytes + head.bytes,
+            uncharged_bytes: all.uncharged_bytes + head.uncharged_bytes,
+            ..all
+        })
     }
 
     /// What the next seal would turn into parts.
@@ -260,6 +232,7 @@ impl MetricStore {
 
     /// Ends the head, which holds all samples before position `next` of the write-ahead log and no later ones. `newest` returns the
     /// caller's newest values at that position. False when the log has not advanced, or the previous head is not sealed yet.
+    /// With a database it is false until a later call, when the samples up to the first call are stored.
     pub fn freeze(&self, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
         next > self.sealed() && self.freeze_now(next, newest)
     }
@@ -275,11 +248,11 @@ impl MetricStore {
     }
 
     fn freeze_before(&self, successor: fn(&Head) -> Head, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
-        let is_frozen = self.store.freeze_with(next, |head| Some((successor(head), newest())));
-        if let Some(recorder) = self.recorder.get().filter(|_| is_frozen) {
-            recorder.begin_head(next);
-        }
-        is_frozen
+        let Some(external) = self.external.get() else {
+            return self.store.freeze_with(next, |head| Some((successor(head), newest())));
+        };
+        let checkpoint = external.checkpoint(next, newest).filter(|(next, _)| *next > self.sealed());
+        checkpoint.is_some_and(|(next, newest)| self.store.freeze_with(next, |head| Some((successor(head), newest))))
     }
 
     /// Turns the frozen head into parts; see [`Store::seal`].

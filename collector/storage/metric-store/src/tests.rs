@@ -18,7 +18,6 @@ mod faults;
 mod histograms;
 mod long_labels;
 mod memory;
-mod replicas;
 mod results;
 mod sample_part;
 mod sizes;

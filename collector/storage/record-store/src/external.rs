@@ -1,13 +1,15 @@
 //! The seam to a database that holds the records of all collectors in place of parts.
 //!
 //! The database selects records by a filter as well as it can, and returns them as batches, the newest first. All else is the same
-//! as for the head: the scan tests each record, and the query's accumulator takes the matches.
+//! as for the head: the scan tests each record, and the query's accumulator takes the matches. A query that only counts has the database
+//! group the records first ([`ExternalPages::count`]), and scans those that are left.
 //!
 //! Start at [`ExternalRecords::select`].
 
-use basics::{TenantId, Timestamp};
+use crate::traffic::Family;
+use basics::{ErrorClass, TenantId, Timestamp};
 use engine::Batch;
-use model::{CollectorId, Filter, RecordPosition, Signal, Stream, TimeRange};
+use model::{CollectorId, Field, Filter, RecordPosition, Signal, Stream, TimeRange};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -39,6 +41,9 @@ pub trait ExternalRecords: Debug + Send + Sync {
     /// Prepares to read at least the selected records; `None` if there are none.
     fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>>;
 
+    /// Durably hides records from the snapshots of all collectors, within about a second. `times` covers them. Blocks.
+    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), DeleteFailure>;
+
     /// True once any read has failed or lacked a part of the database.
     fn is_incomplete(&self) -> bool;
 }
@@ -47,12 +52,30 @@ pub trait ExternalRecords: Debug + Send + Sync {
 pub trait ExternalPages: Debug + Send + Sync {
     /// The newest records before a position. `None` if the watch has ended the read, or if it has failed.
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page>;
+
+    /// Counts matches of the selection's filter in groups. `None` if all records must be read instead.
+    fn count(&self, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts>;
+
+    /// Leaves out matches that are shorter than the `count` longest spans, or than the longest spans of `count` traces. Returns the
+    /// other records, and the number of those matches. `None` if it cannot tell.
+    fn keep_longest(
+        &self,
+        longest: Longest,
+        judge: Judge<'_>,
+        watch: &dyn FetchWatch,
+    ) -> Option<(Box<dyn ExternalPages>, u64)>;
 }
+
+/// Why nothing was deleted, in words for the caller of the API.
+pub type DeleteFailure = (ErrorClass, String);
 
 /// Ends the wait for the database.
 pub trait FetchWatch {
     /// The time until the query's deadline; `None` when it must stop. Called often, and may pause the thread.
     fn time_left(&self) -> Option<Duration>;
+
+    /// Notes a statement that has returned.
+    fn note_fetch(&self, _sql: &str, _rows: u64, _bytes: u64) {}
 }
 
 /// Tells for each record of some batches, in their order, whether it matches a filter; `None` if the query must stop.
@@ -89,4 +112,156 @@ pub struct Page {
     pub batches: Vec<Batch>,
     /// The position of its oldest record; `None` when no older one follows.
     pub next: Option<RecordPosition>,
+}
+
+/// How many of the longest spans are wanted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Longest {
+    /// This many spans.
+    Spans(usize),
+    /// The longest span of each of this many traces.
+    Traces(usize),
+}
+
+/// What tells counted records apart.
+#[derive(Debug, Clone, Copy)]
+pub struct Grouping<'a> {
+    /// The fields that are read from a group's record. Its other fields are arbitrary.
+    pub fields: &'a [Field],
+    /// The times that are counted apart.
+    pub slots: &'a TimeSlots,
+    /// What is needed of spans besides their number.
+    pub spans: SpanCounts,
+    /// About the most bytes of the counts.
+    pub bytes_max: u64,
+}
+
+/// A division of time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TimeSlots {
+    /// Slots begin at these few times, in nanoseconds. Without any, all time is one slot.
+    At(Vec<i64>),
+    /// Slots of a positive width, one of which begins at `origin`; both in nanoseconds.
+    Even {
+        /// The start of any slot.
+        origin: i64,
+        /// The width of all.
+        width: i64,
+    },
+}
+
+/// What is counted besides the number of records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SpanCounts {
+    /// Only their number.
+    Plain,
+    /// Their durations, in the buckets of [`Durations`](crate::traffic::Durations).
+    Durations,
+    /// The same for each class.
+    Classes,
+    /// The same, and the [`Family`] of each call.
+    Calls,
+    /// For each class their durations in [steps](crate::traffic::step_of), and the slowest span that may be an example.
+    Courses,
+    /// For log records: their number for each pattern. The newest record of each group is in [`Counts::rest`], and the scan learns the
+    /// pattern from it.
+    Patterns,
+}
+
+/// Matches that a database has counted.
+#[derive(Debug, Default)]
+pub struct Counts {
+    /// The groups, the largest first.
+    pub batches: Vec<CountedBatch>,
+    /// For [`SpanCounts::Calls`]. Members name their classes by the place of a group among those of all batches.
+    pub families: Vec<Family>,
+    /// The records that it could not count, and that must be scanned.
+    pub rest: Option<Box<dyn ExternalPages>>,
+}
+
+/// Groups of records, each with a record that stands for it.
+#[derive(Debug)]
+pub struct CountedBatch {
+    /// One record for each group.
+    pub records: Batch,
+    /// The groups, in the same order.
+    pub groups: Vec<CountedGroup>,
+}
+
+/// Matches that are alike.
+#[derive(Debug, Default)]
+pub struct CountedGroup {
+    /// The key of their class without its name, if classes are counted; see [`SpanMarks`](crate::traffic::SpanMarks).
+    pub class: Box<[u8]>,
+    /// Their roles in pairing, for [`SpanCounts::Calls`].
+    pub roles: u8,
+    /// For [`SpanCounts::Patterns`], the collector and the sequence of the newest one.
+    pub newest: Option<(CollectorId, u64)>,
+    /// The time slots that have any of them, in no order.
+    pub slots: Vec<SlotCounts>,
+}
+
+/// The records of a group in one time slot.
+#[derive(Debug, Clone)]
+pub struct SlotCounts {
+    /// From the first one to just after the last one.
+    pub times: TimeRange,
+    /// How many there are.
+    pub records: u64,
+    /// Durations in nanoseconds, rounded down, each with its number of spans.
+    pub durations: Vec<(i64, u64)>,
+    /// The duration and the trace of the example.
+    pub example: Option<(i64, [u8; 16])>,
+}
+
+impl TimeSlots {
+    /// All time as one slot.
+    pub const ONE: TimeSlots = TimeSlots::At(Vec::new());
+
+    /// The widest slots that end wherever steps of any of these widths from `origin` do.
+    pub fn dividing(origin: Timestamp, widths: impl IntoIterator<Item = Duration>) -> TimeSlots {
+        let divisor = |mut one: u128, mut other: u128| {
+            while other > 0 {
+                (one, other) = (other, one % other);
+            }
+            one
+        };
+        match widths.into_iter().map(|width| width.as_nanos()).fold(0, divisor) {
+            0 => TimeSlots::ONE,
+            width => i64::try_from(width)
+                .map_or_else(|_| TimeSlots::At(vec![origin.0]), |width| TimeSlots::Even { origin: origin.0, width }),
+        }
+    }
+
+    /// The widest slots that end wherever one of these steps does.
+    pub fn of_steps(steps: &[model::TimeStep]) -> TimeSlots {
+        // The days of all time zones begin at quarters of an hour.
+        let of_zones = steps.iter().any(|step| !step.is_even()).then_some(Duration::from_secs(15 * 60));
+        TimeSlots::dividing(Timestamp(0), steps.iter().map(|step| step.width).chain(of_zones))
+    }
+}
+
+impl Counts {
+    /// Each group with the columns of its record, and its row there.
+    pub fn groups(&self) -> impl Iterator<Item = (crate::RecordColumns<'_>, usize, &CountedGroup)> {
+        self.batches.iter().flat_map(|batch| {
+            batch.groups.iter().enumerate().map(|(row, group)| (crate::RecordColumns::of(&batch.records), row, group))
+        })
+    }
+
+    /// How many records were counted.
+    pub fn records(&self) -> u64 {
+        self.groups().flat_map(|(_, _, group)| &group.slots).map(|slot| slot.records).sum()
+    }
+
+    /// The memory that it holds.
+    pub fn memory_bytes(&self) -> u64 {
+        let of_slot = |slot: &SlotCounts| size_of::<SlotCounts>() + size_of_val(&slot.durations[..]);
+        let of_group = |group: &CountedGroup| {
+            size_of::<CountedGroup>() + group.class.len() + group.slots.iter().map(of_slot).sum::<usize>()
+        };
+        let of_family = |family: &Family| size_of_val(&family.members[..]) + size_of_val(&family.durations[..]);
+        let counts = self.groups().map(|(_, _, group)| of_group(group)).chain(self.families.iter().map(of_family));
+        counts.sum::<usize>() as u64 + self.batches.iter().map(|batch| batch.records.memory_bytes()).sum::<u64>()
+    }
 }

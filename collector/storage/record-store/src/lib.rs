@@ -33,7 +33,10 @@ pub use engine::{
     LivePart, Missing, MissingData, PartId, PartSettings, PartStats, Peer, RebuildReport, SealReport, StoreBackup,
     StoreCheck, StoreError,
 };
-pub use external::{ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Judge, Page, PageRequest, Selection};
+pub use external::{
+    CountedBatch, CountedGroup, Counts, DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch,
+    Grouping, Judge, Longest, Page, PageRequest, Selection, SlotCounts, SpanCounts, TimeSlots,
+};
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
 pub use snapshot::{CollectorView, Snapshot};
 pub use sql_view::{SQL_MACROS, sql_view};

@@ -10,8 +10,8 @@ use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
 use engine::retention::{DaysLeft, RetentionSettings};
 use engine::{
-    DeletedRecords, HeadStats, HiddenSequences, PartSettings, PartStats, PartStore, RebuildReport, Replicas,
-    SealReport, StoreBackup, StoreCheck, StoreError,
+    DeletedRecords, HeadStats, PartSettings, PartStats, PartStore, RebuildReport, Replicas, SealReport, StoreBackup,
+    StoreCheck, StoreError,
 };
 use model::{CollectorId, Signal};
 use parking_lot::{Mutex, MutexGuard};
@@ -33,7 +33,6 @@ pub struct RecordStore {
     is_replaying: AtomicBool,
     arrivals: Arc<ArrivalLog>,
     replicas: Replicas<RecordStore>,
-    requested: Mutex<HashMap<TenantId, RequestedDeletes>>,
     /// The database that gets new records, and the position of the write-ahead log up to which it had them at the start.
     external: OnceLock<(Arc<dyn ExternalStore>, u64)>,
 }
@@ -44,14 +43,6 @@ struct Writing {
     streams: HashMap<TenantId, StreamTable>,
     /// The position of the write-ahead log after the last appended request.
     next: u64,
-}
-
-/// Deletes that the owner of a replica has been asked for, and has not published yet.
-#[derive(Debug, Clone)]
-struct RequestedDeletes {
-    sequences: Arc<[u64]>,
-    /// The owner's deleted records when they were last read, and their union with `sequences`.
-    union: Option<[Arc<HiddenSequences>; 2]>,
 }
 
 impl RecordStore {
@@ -115,7 +106,6 @@ impl RecordStore {
             is_replaying: AtomicBool::new(false),
             arrivals: Arc::default(),
             replicas: Replicas::default(),
-            requested: Mutex::default(),
             external: OnceLock::new(),
         }
     }
@@ -238,13 +228,11 @@ impl RecordStore {
             let is_catching_up = store.is_replaying();
             let mut hidden = Arc::default();
             if let Some(tenant) = tenant {
-                // Also read first: a request is forgotten only after the store hides its records.
-                let requested = store.requested().get(&tenant).cloned();
                 let snapshot = store.parts.snapshot(tenant);
                 batches.extend(snapshot.batches().cloned());
                 parts.extend(snapshot.parts().iter().cloned());
                 quarantined.extend(snapshot.quarantined().iter().map(|part| (id, part.clone())));
-                hidden = store.hidden_with(tenant, snapshot.hidden(), requested);
+                hidden = snapshot.hidden().clone();
             }
             let (peer, arrivals) = (peer.cloned(), store.arrivals.clone());
             collectors.push(CollectorView { id, peer, hidden, is_catching_up, arrivals });
@@ -280,38 +268,9 @@ impl RecordStore {
         }
     }
 
-    /// The stores of the other collectors, whose records are in every snapshot. A replica is marked as replaying until it
-    /// has caught up for the first time.
+    /// The stores of the other collectors, whose records are in every snapshot.
     pub fn replicas(&self) -> &Replicas<RecordStore> {
         &self.replicas
-    }
-
-    /// Hides records of a replica that its owner has been asked to delete, in place of those of the previous call. The
-    /// tenants are numbered as the owner numbers them.
-    pub fn hide_requested(&self, requested: HashMap<TenantId, Vec<u64>>) {
-        let of_tenant = |sequences: Vec<u64>| RequestedDeletes { sequences: sequences.into(), union: None };
-        *self.requested() = requested.into_iter().map(|(tenant, sequences)| (tenant, of_tenant(sequences))).collect();
-    }
-
-    fn hidden_with(
-        &self,
-        tenant: TenantId,
-        hidden: &Arc<HiddenSequences>,
-        requested: Option<RequestedDeletes>,
-    ) -> Arc<HiddenSequences> {
-        let Some(RequestedDeletes { sequences, union }) = requested else { return hidden.clone() };
-        if let Some([_, union]) = union.filter(|[known, _]| Arc::ptr_eq(known, hidden) || known == hidden) {
-            return union;
-        }
-        let union = Arc::new(hidden.with(&sequences));
-        if let Some(same) = self.requested().get_mut(&tenant).filter(|now| Arc::ptr_eq(&now.sequences, &sequences)) {
-            same.union = Some([hidden.clone(), union.clone()]);
-        }
-        union
-    }
-
-    fn requested(&self) -> MutexGuard<'_, HashMap<TenantId, RequestedDeletes>> {
-        self.requested.lock()
     }
 
     fn writing(&self) -> MutexGuard<'_, Writing> {

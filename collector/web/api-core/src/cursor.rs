@@ -16,12 +16,12 @@ pub fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError>
 
 /// Reads and writes places in the order of arrival: the `id` of a live tail's events, `newest_sequence` and `after`.
 ///
-/// Without a bucket, such a place is the sequence of a record. With one it is `COLLECTOR.SEQUENCE` for each collector and
+/// Alone, such a place is the sequence of a record. With one it is `COLLECTOR.SEQUENCE` for each collector and
 /// `tMILLISECONDS` for the others, joined by `_`, and any collector can continue from it.
 #[derive(Debug, Clone, Copy)]
 pub struct CursorCodec {
     own: CollectorId,
-    /// The present time, if there is a bucket.
+    /// The present time, if there are several collectors.
     pub now: Option<Timestamp>,
 }
 
@@ -32,7 +32,7 @@ impl CursorCodec {
         CursorCodec::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 
-    /// Creates the codec of the collector `own`. `now` is `None` without a bucket.
+    /// Creates the codec of the collector `own`. `now` is `None` for a collector that works alone.
     pub fn new(own: CollectorId, now: Option<Timestamp>) -> CursorCodec {
         CursorCodec { own, now }
     }

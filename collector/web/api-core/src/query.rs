@@ -194,7 +194,8 @@ impl<'g> QueryContext<'g> {
 
     /// Returns the fields that end a response; `explained` is the work, if the caller asked for it.
     pub fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&executor::Work>) -> Effort {
-        let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(explanation_of));
+        let (cut_short, explain) =
+            (self.lacks().with(cut_short), explained.map(|work| explanation_of(work, self.guard.fetches())));
         Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
     }
 

@@ -6,14 +6,14 @@ use crate::limits::{
     DISK_CHANGES_MAX, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX,
 };
 use crate::params::present;
-use crate::peers::{PeerDelete, Peers};
+use crate::peers::Peers;
 use crate::response::BufferedResponse;
-use basics::{Clock, ErrorClass, MemoryBudget, TenantId, TenantName};
+use basics::{Clock, ErrorClass, MemoryBudget, TenantId};
 use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::{Environment, Present, Signal};
 use pipeline::Ingest;
-use record_store::{MissingData, Peer, RecordStore, RetentionSettings, Snapshot};
+use record_store::{MissingData, RecordStore, RetentionSettings, Snapshot};
 use scheduler::{QueryPool, QuerySettings, Slots};
 use service::ApiError;
 use service::Shutdown;
@@ -65,7 +65,7 @@ pub struct QueryState {
     pub clock: Arc<dyn Clock>,
     /// The data of other collectors that has not arrived yet.
     pub missing: Arc<MissingData>,
-    /// The other collectors; `None` without a bucket.
+    /// Only with ClickHouse.
     pub peers: Option<Arc<dyn Peers>>,
     /// Ends live tails and exports.
     pub stop: Shutdown,
@@ -140,28 +140,17 @@ impl QueryState {
         Ok(())
     }
 
-    /// Fails if this process may not delete.
-    pub fn require_writable(&self) -> Result<(), ApiError> {
-        if self.peers.as_ref().is_some_and(|peers| peers.is_read_only()) {
-            let message = "nothing was deleted: this process is read-only; send the delete to a collector";
-            return Err(ApiError::new(ErrorClass::Forbidden, message));
+    /// Waits until a delete would find all that any collector has acknowledged.
+    pub async fn prepare_delete(&self) {
+        if let Some(peers) = &self.peers {
+            peers.catch_up().await;
         }
-        Ok(())
     }
 
-    /// Hands deletes to their owners. Returns the names of those that have not applied theirs yet.
-    pub async fn delete_at_peers(
-        &self,
-        tenant: &TenantName,
-        deletes: Vec<(Arc<Peer>, PeerDelete)>,
-    ) -> Result<Vec<String>, ApiError> {
-        let Some(peers) = self.peers.as_ref().filter(|_| !deletes.is_empty()) else { return Ok(Vec::new()) };
-        let pending = peers.delete(tenant.clone(), deletes).await.map_err(|(class, why)| {
-            ApiError::new(
-                class,
-                format!("the delete did not reach all collectors: {why}; repeat the request to delete the rest"),
-            )
-        })?;
-        Ok(pending.iter().map(ToString::to_string).collect())
+    /// Waits until a delete applies on all collectors.
+    pub async fn finish_delete(&self) {
+        if let Some(peers) = &self.peers {
+            peers.spread().await;
+        }
     }
 }

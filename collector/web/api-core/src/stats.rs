@@ -1,14 +1,16 @@
 //! Converts the executor's counters for `explain=true`.
 
-use api_types::stats::{BytesRead, Explanation, PartCounts, RowGroupCounts};
-use executor::Work;
+use api_types::stats::{BytesRead, ClickHouseReads, Explanation, PartCounts, RowGroupCounts, SqlStatement};
+use executor::{Fetches, Work};
 
 /// Converts the executor's counters.
-pub fn explanation_of(work: &Work) -> Explanation {
+pub fn explanation_of(work: &Work, Fetches { count, rows, bytes, statements }: Fetches) -> Explanation {
+    let sql = statements.into_iter().map(|(sql, rows)| SqlStatement { sql, rows }).collect();
     let reached = work.groups_outside + work.groups_without_words + work.groups_counted + work.groups_opened;
     Explanation {
         batches_in_memory: work.batches,
         bytes_read: BytesRead { index: work.index_bytes_read, records: work.record_bytes_read },
+        clickhouse: (count > 0).then_some(ClickHouseReads { statements: count, rows, bytes, sql }),
         parts: PartCounts { all: work.parts, skipped_by_time: work.parts_outside },
         row_groups: RowGroupCounts {
             all: work.groups,

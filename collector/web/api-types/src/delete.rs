@@ -22,9 +22,6 @@ pub struct DeleteResponse {
     pub newest: Option<Time>,
     /// The time of the oldest match.
     pub oldest: Option<Time>,
-    /// The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub pending: Vec<String>,
     pub took_ms: f64,
 }
 
@@ -40,8 +37,5 @@ pub struct SeriesDeleteResponse {
     pub matched: usize,
     /// Names that match but are not stored, each with the series to delete instead.
     pub notes: Vec<String>,
-    /// The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub pending: Vec<String>,
     pub took_ms: f64,
 }

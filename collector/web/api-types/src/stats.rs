@@ -23,8 +23,30 @@ pub struct Explanation {
     /// Batches of recent records, which are always examined.
     pub batches_in_memory: u64,
     pub bytes_read: BytesRead,
+    /// Absent if nothing was read from ClickHouse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clickhouse: Option<ClickHouseReads>,
     pub parts: PartCounts,
     pub row_groups: RowGroupCounts,
+}
+
+/// What was fetched from ClickHouse: records, or counts of them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ClickHouseReads {
+    /// How many statements were run.
+    pub statements: u64,
+    pub rows: u64,
+    pub bytes: u64,
+    /// The first 24 distinct statements.
+    pub sql: Vec<SqlStatement>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SqlStatement {
+    /// With placeholders for its values.
+    pub sql: String,
+    /// The rows that it returned, in all its runs.
+    pub rows: u64,
 }
 
 /// Bytes read from files for this response. Cached data is not read again.

@@ -5,7 +5,6 @@
 //!
 //! Start at [`Api`]; `routes` lists every family of routes.
 
-mod adopt;
 mod alerting;
 mod backup;
 mod bridges;
@@ -27,9 +26,8 @@ mod services;
 mod statements;
 mod traces;
 
-pub use adopt::{AdoptedCollector, Adopter, AdoptionOutcome};
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
-pub use collectors::{BucketCollectors, OtherCollector};
+pub use collectors::KnownCollectors;
 pub use names::NameIndexes;
 pub use routes::{Api, ApiState, document, operations};
 pub use saved_views::store::ViewStore;

@@ -98,9 +98,6 @@ pub(crate) const DIFF_BODY_BYTES_MAX: usize = 8 << 20;
 /// Most steps of one such side; more are refused.
 pub(crate) const DIFF_STEPS_MAX: usize = 5_000;
 
-/// A delete waits this long before it searches, so that it finds what other collectors have just acknowledged.
-pub(crate) const PEER_ARRIVAL_WAIT: Duration = Duration::from_secs(1);
-
 /// Groups of exceptions, or statements, in a response: by default, and at most.
 pub(crate) const GROUPS_DEFAULT: usize = 100;
 pub(crate) const GROUPS_MAX: usize = 500;

@@ -4,8 +4,7 @@
 //!
 //! Start at [`query_tables`] and [`stateful_table`].
 
-use crate::adopt::{self, Adopter};
-use crate::collectors::{self, BucketCollectors};
+use crate::collectors::{self, KnownCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
@@ -16,7 +15,7 @@ use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
 use axum::Router;
 use axum::extract::FromRef;
-use basics::{ErrorClass, TenantName};
+use basics::ErrorClass;
 use bytes::Bytes;
 use grafana_apis::GrafanaState;
 use http::{Request, Response};
@@ -52,9 +51,7 @@ pub struct ApiState {
     /// The incident file that the stores were filled from, if any.
     pub incident: Option<Arc<IncidentFile>>,
     /// The collectors of the bucket; `None` without a bucket.
-    pub collectors: Option<Arc<dyn BucketCollectors>>,
-    /// Adopts collectors that have left; `None` unless this one publishes to a bucket.
-    pub adopter: Option<Arc<dyn Adopter>>,
+    pub collectors: Option<Arc<dyn KnownCollectors>>,
 }
 
 /// Lets handlers extract these fields as their `State`.
@@ -76,8 +73,7 @@ substates! {
     views: Arc<ViewStore>,
     names: Arc<NameIndexes>,
     incident: Option<Arc<IncidentFile>>,
-    collectors: Option<Arc<dyn BucketCollectors>>,
-    adopter: Option<Arc<dyn Adopter>>,
+    collectors: Option<Arc<dyn KnownCollectors>>,
 }
 
 impl ApiState {
@@ -118,21 +114,6 @@ impl Api {
         let mut state = (*self.state).clone();
         change(&mut state);
         *self = Api::new(state, self.document);
-    }
-
-    /// Deletes samples of this collector at the request of another one; see [`api_core::peers::PeerDelete::Series`].
-    ///
-    /// # Errors
-    /// Who must act, and why no samples were deleted.
-    pub async fn delete_series_for_peer(
-        &self,
-        tenant: &TenantName,
-        selectors: Vec<String>,
-        range_ms: (i64, i64),
-        hashes: Option<Vec<u128>>,
-    ) -> Result<(), (ErrorClass, String)> {
-        let state = self.state.for_grafana();
-        grafana_apis::delete_for_peer(&state, tenant, selectors, range_ms, hashes).await.map_err(ApiError::into_parts)
     }
 
     /// Ends open-ended responses and refuses new ones: the first step of a shutdown.
@@ -207,7 +188,6 @@ fn stateful_table() -> Routes<ApiState> {
     saved_views::declare(&mut routes);
     backup::declare(&mut routes);
     collectors::declare(&mut routes);
-    adopt::declare(&mut routes);
     routes
 }
 

@@ -11,7 +11,7 @@ mod prometheus;
 mod state;
 mod tempo;
 
-pub use prometheus::{NamedSeries, PrometheusError, delete_for_peer, push_value, with_series};
+pub use prometheus::{NamedSeries, PrometheusError, push_value, with_series};
 pub use state::GrafanaState;
 
 use api_core::state::Routes;

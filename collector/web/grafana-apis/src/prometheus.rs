@@ -34,7 +34,6 @@ use service::json::Labels;
 use service::openapi::Operation;
 
 pub(crate) use delete::declare as declare_delete;
-pub use delete::delete_for_peer;
 pub use error::PrometheusError;
 pub use numbers::push_value;
 pub use otel_names::{NamedSeries, with_series};

@@ -1,18 +1,18 @@
-//! Whether this process evaluates a kind of rules. Without a bucket it always does; with one, a lease decides.
+//! Whether this process evaluates a kind of rules. Alone it always does; with ClickHouse, a lease decides.
 
+use super::lease::{Lease, Need, Role};
 use crate::registry::{EvaluatedBy, RuleRegistry, RuleSource};
 use basics::Clock;
 use bytes::Bytes;
 use engine::MissingData;
 use model::TimeRange;
-use replication::shared::{Lease, Need, Role};
 use rules::{Alert, AlertState, MissingCollectors, RuleSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A collector takes no lease before it has read the others, or `absent` would fire. It waits for them at most this long.
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
-/// After the bucket is back, the others' data needs this long to arrive.
+/// After ClickHouse is back, the others' data needs this long to arrive.
 const CATCH_UP_MS: i64 = 10_000;
 /// The state is encoded at most this often, unless a notification waits for it.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
@@ -29,8 +29,8 @@ pub struct LeadershipResources {
     pub missing: Arc<MissingData>,
     /// Times the wait for that data.
     pub clock: Arc<dyn Clock>,
-    /// `None` for a process that never evaluates. A collector with receivers outranks one without.
-    pub rank: Option<u8>,
+    /// A collector with receivers outranks one without.
+    pub rank: u8,
 }
 
 struct Leased {
@@ -40,7 +40,7 @@ struct Leased {
     role: Role,
     /// The state of another collector that is in effect here.
     followed: Option<Bytes>,
-    /// Since when this process evaluates without the bucket, in milliseconds.
+    /// Since when this process evaluates without ClickHouse, in milliseconds.
     cut_off_ms: Option<i64>,
     catch_up_until: Duration,
     missing: MissingCollectors,
@@ -108,7 +108,7 @@ impl Leadership {
         self.is_following() && self.0.as_ref().is_some_and(|leased| leased.lease.other_holder().is_some())
     }
 
-    /// Notes that the rules have changed or are about to be evaluated. Without the bucket, a series may be missing because
+    /// Notes that the rules have changed or are about to be evaluated. Without ClickHouse, a series may be missing because
     /// another collector has it, so no alert ends.
     pub(super) fn touch(&mut self, rules: &mut RuleSet) {
         let Some(leased) = &mut self.0 else { return };
@@ -142,7 +142,7 @@ impl Leadership {
         (leased.is_unpublished, leased.publish_at) = (false, leased.resources.clock.monotonic() + PUBLISH_INTERVAL);
     }
 
-    /// Waits until the bucket has the published state. False when another collector has taken over.
+    /// Waits until ClickHouse has the published state. False when another collector has taken over.
     pub(super) fn confirm(&mut self) -> bool {
         self.0.as_mut().is_none_or(|leased| leased.lease.confirm())
     }
@@ -167,10 +167,10 @@ impl Leased {
         let LeadershipResources { missing, clock, rank, .. } = &*self.resources;
         let is_behind = || missing.within(TimeRange::ALL).iter().any(|missing| missing.since.is_none());
         match (*rank, has_work) {
-            (None, _) | (_, None) => Need::NotYet,
+            (_, None) => Need::NotYet,
             (_, Some(false)) => Need::None,
             _ if clock.monotonic() < self.catch_up_until && is_behind() => Need::NotYet,
-            (Some(rank), Some(true)) => Need::Rank(rank),
+            (rank, Some(true)) => Need::Rank(rank),
         }
     }
 
@@ -179,7 +179,7 @@ impl Leased {
             Role::Holder => tracing::info!("this collector now evaluates rules for all collectors"),
             Role::Follower => tracing::info!("this collector no longer evaluates rules"),
             Role::CutOff => {
-                tracing::warn!("evaluating rules without the bucket; alerts may be sent twice and will not resolve")
+                tracing::warn!("evaluating rules without ClickHouse; alerts may be sent twice and will not resolve")
             }
         }
         self.cut_off_ms = (role == Role::CutOff).then(|| self.now_ms());

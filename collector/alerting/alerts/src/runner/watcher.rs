@@ -3,8 +3,9 @@
 //! Always true:
 //! - a change of an incident is synced before its notification leaves. If the disk fails, the notification leaves anyway;
 //! - all tenants together take at most one part in [`REST_FACTOR`] of a core while no incident is about to open;
-//! - of several collectors on a bucket, one sends an incident's notifications.
+//! - of several collectors on one ClickHouse, the holder of a lease looks and notifies.
 
+use super::lease::{Lease, Need, Role};
 use super::{Evaluator, TIMEOUT_MIN};
 use crate::incidents::{StoredIncident, alert_of, labels_of};
 use crate::notifier::AlertBatch;
@@ -33,10 +34,10 @@ const LOOK_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_FINDINGS: usize = 300;
 /// Data is live once it has been at most this old for this long.
 const FRESH: Duration = Duration::from_secs(60);
-/// The figures of an open incident are saved this often, which also renews it.
+/// The figures of an open incident are saved this often.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
-/// Another collector takes over an incident that was not renewed for this long.
-const TAKEOVER: Duration = Duration::from_secs(5 * 60);
+/// The wait for ClickHouse counts as CPU time divided by this, so that looks keep it busy for at most a tenth of the time.
+const WAIT_DIVISOR: u32 = 10;
 /// Alerts are resent this often, as those of rules are, and an end for this long: longer while a receiver is away.
 const RESEND_INTERVAL: Duration = Duration::from_secs(60);
 const END_RESENT: Duration = Duration::from_secs(15 * 60);
@@ -45,6 +46,7 @@ const END_RESENT: Duration = Duration::from_secs(15 * 60);
 pub struct IncidentWatcher {
     evaluator: Evaluator,
     is_notifying: bool,
+    lease: Option<Lease>,
     tenants: BTreeMap<TenantName, Watched>,
 }
 
@@ -54,8 +56,6 @@ struct Watched {
     look_at: Duration,
     /// The CPU time of the last look.
     cost: Duration,
-    /// The time between two looks that this cost asks for. Other collectors rest about as long.
-    rest: Duration,
     /// Since when its data has been fresh, and whether that has ever lasted.
     fresh_since: Option<Timestamp>,
     is_live: bool,
@@ -68,12 +68,21 @@ struct Watched {
 
 impl IncidentWatcher {
     pub(super) fn new(evaluator: Evaluator, is_notifying: bool) -> IncidentWatcher {
-        IncidentWatcher { evaluator, is_notifying, tenants: BTreeMap::new() }
+        IncidentWatcher { evaluator, is_notifying, lease: None, tenants: BTreeMap::new() }
+    }
+
+    /// Makes it work only while it holds this lease. A collector that sends notifications outranks one that does not.
+    pub fn share(&mut self, lease: Lease) {
+        lease.set_need(Need::Rank(u8::from(self.is_notifying && self.evaluator.receivers.counts().next().is_some())));
+        self.lease = Some(lease);
     }
 
     /// Watches all tenants on the calling thread, until `stop` is set.
     pub fn run(mut self, stop: &StopFlag) {
         while !stop.wait(POLL_INTERVAL) {
+            if self.lease.as_mut().is_some_and(|lease| lease.poll().0 == Role::Follower) {
+                continue;
+            }
             // The process logs about its notifications, so it must not be notified of its own logs.
             for (name, id) in
                 self.evaluator.tenants.all().into_iter().filter(|(name, _)| *name != TenantName::self_tenant())
@@ -91,11 +100,14 @@ impl IncidentWatcher {
                     if catch_unwind(AssertUnwindSafe(|| self.look((&name, id), &mut watched, stop))).is_err() {
                         tracing::error!(tenant = %name, "a look for findings has panicked; incidents may be missed");
                     }
-                    watched.cost = cpu_time().saturating_sub(begun);
+                    let waited = self
+                        .lease
+                        .as_ref()
+                        .map(|_| self.evaluator.clock.monotonic().saturating_sub(now) / WAIT_DIVISOR);
+                    watched.cost = cpu_time().saturating_sub(begun).max(waited.unwrap_or_default());
                     let others = self.tenants.values().filter(|other| other.cost > CHEAP_LOOK).count();
                     let factor = if watched.watcher.is_pending() { PENDING_REST_FACTOR } else { REST_FACTOR };
                     let share = watched.cost.saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
-                    watched.rest = share.saturating_mul(REST_FACTOR);
                     watched.look_at = self
                         .evaluator
                         .clock
@@ -140,12 +152,11 @@ impl IncidentWatcher {
         if let Some(reason) = result.cut_short {
             tracing::warn!(tenant = %name, reason = reason.name(), "a look for findings was cut short; incidents may be missed");
         }
-        let (own, takeover) = (self.evaluator.logs.collector(), TAKEOVER.max(watched.rest.saturating_mul(3)));
+        let own = self.evaluator.logs.collector();
         let with_sender = |incident: TrackedIncident| match stored.iter().find(|old| old.incident.id == incident.id) {
             Some(old) if old.incident.closed.is_some() && incident.closed.is_some() => {
                 StoredIncident { incident, ..old.clone() }
             }
-            Some(old) if old.sender != own && now.since(old.renewed) < takeover => old.clone(),
             Some(_) | None => StoredIncident { incident, sender: own, renewed: now },
         };
         let next: Vec<StoredIncident> =

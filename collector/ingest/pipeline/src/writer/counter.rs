@@ -21,6 +21,19 @@ impl RecordCounter {
         is_counted && position >= self.history.sealed()
     }
 
+    /// Prepares for the entry at a position in a replay. If a database has its samples already, they are dropped.
+    pub(super) fn reach(&self, position: u64) {
+        let Some(stored) = self.history.stored_at_start() else { return };
+        // Recording the totals also takes late counts out of them. The earlier run has done so here, and it must not happen again.
+        let is_due =
+            |(at, _): &(u64, _)| (self.history.sealed()..=position).contains(at) && self.fleet.last_totals().is_none();
+        if let Some((_, time)) = stored.totals.filter(is_due) {
+            self.history.set_muted(true);
+            self.fleet.record_own(time, |tenant, write| self.history.write(tenant, |sink| write(sink)));
+        }
+        self.history.set_muted(position < stored.position);
+    }
+
     pub(super) fn count(&self, pending: &Pending, origin: Origin, batch: &DecodedRecords) {
         let tenant = pending.tenant;
         let arrival = Arrival { tenant, received: pending.received_at, is_replayed: origin == Origin::Replay };

@@ -13,6 +13,7 @@ use crate::entry::IngestEntry;
 use crate::error::IngestError;
 use crate::limits::{RECORD_READER_STEP_BYTES, RECORD_READER_STEP_ENTRIES};
 use crate::log_reader::LogReader;
+use crate::retries::RequestKey;
 use crate::span_copies::SpanCopies;
 use basics::Reservation;
 use bytes::Bytes;
@@ -33,6 +34,15 @@ pub struct RecordReader {
     entries: VecDeque<(u64, Bytes)>,
     copies: Option<Mutex<SpanCopies>>,
     released: Option<u64>,
+}
+
+/// A request that was read.
+#[derive(Debug)]
+pub struct ReadRequest {
+    /// Its records.
+    pub records: NewRecords,
+    /// A hash of its signal and its bytes, by which any collector knows a retry. `None` if a second copy would mean further records.
+    pub hash: Option<u128>,
 }
 
 impl RecordReader {
@@ -62,7 +72,7 @@ impl RecordReader {
     ///
     /// # Errors
     /// When the disk cannot be read, or the memory for ingestion is in use. The next call tries the same request again.
-    pub fn read(&mut self) -> Result<Option<NewRecords>, IngestError> {
+    pub fn read(&mut self) -> Result<Option<ReadRequest>, IngestError> {
         loop {
             if self.entries.is_empty() {
                 // The log has counted and reported entries that it has lost.
@@ -98,7 +108,7 @@ impl RecordReader {
     }
 
     /// `None` for a retry of an earlier request, and for an entry that the store writer has reported as unreadable.
-    fn decode(&self, position: u64, entry: &Bytes) -> Result<Option<NewRecords>, IngestError> {
+    fn decode(&self, position: u64, entry: &Bytes) -> Result<Option<ReadRequest>, IngestError> {
         let Ok((header, request)) = IngestEntry::decode(entry) else { return Ok(None) };
         if header.is_doubtful && !self.ingest.log().retries.repeats_within(&(position..position + 1)).is_empty() {
             return Ok(None);
@@ -112,7 +122,13 @@ impl RecordReader {
             memory.try_grow_to(bytes).then_some(()).ok_or_else(refusal)
         };
         grow(header.head_bytes)?;
-        let message: Result<_, DecodeError> = match plain_of(&header, request, &mut grow)? {
+        let plain = plain_of(&header, request, &mut grow)?;
+        let hash = plain
+            .as_deref()
+            .ok()
+            .filter(|_| !header.has_untimed)
+            .map(|plain| RequestKey::of_entry(&header, signal, plain).hash());
+        let message: Result<_, DecodeError> = match plain {
             Ok(plain) => message_of(&header, signal, plain, &mut grow)?,
             Err(error) => Err(error),
         };
@@ -124,6 +140,6 @@ impl RecordReader {
         let mut pending = pending_of(&header, (signal, position), message);
         pending.reservation = Some(memory);
         let batch = decode_new_records(&self.ingest, self.signal, &mut pending, self.copies.as_ref());
-        Ok(batch.ok().map(|batch| new_records(pending, batch)))
+        Ok(batch.ok().map(|batch| ReadRequest { records: new_records(pending, batch), hash }))
     }
 }

@@ -8,7 +8,7 @@ use super::label_columns::{LabelColumns, Selected};
 use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
 use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
-use crate::pipeline::{self, View, all_fields_of_filter, place_in, touch_fields};
+use crate::pipeline::{self, View, place_in, touch_fields};
 use crate::rollups::{self, CountedGroups};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
@@ -17,7 +17,7 @@ use engine::KeyPlace;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
-use record_store::{RecordColumns, Snapshot};
+use record_store::{RecordColumns, Snapshot, TimeSlots};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -287,10 +287,15 @@ impl<'a> Counter<'a> {
 
     /// Removes from the scan the row groups whose rollups answer the request.
     fn take_rollups(&self, scan: &mut Scan, guard: &QueryGuard) -> Vec<CountedGroups> {
-        let fields = all_fields_of_filter(&self.request.plan.filter);
-        let Some(fields) = fields.filter(|_| self.counts_lines() && !self.needs_entries()) else { return Vec::new() };
-        let is_one = |times: TimeRange| self.request.windows.only_cell(times).is_some();
-        rollups::take(scan, &[fields, self.fields.clone()].concat(), is_one, guard)
+        if !self.counts_lines() || self.needs_entries() {
+            return Vec::new();
+        }
+        let windows = self.request.windows;
+        let slots = TimeSlots::dividing(windows.range().end, [windows.step, windows.length]);
+        let of_streams = (*self.request.grouping == Grouping::Streams).then_some(Field::ScopeName);
+        let fields =
+            Vec::from_iter(self.fields.iter().cloned().chain([Field::Service, Field::Level]).chain(of_streams));
+        rollups::take(scan, &fields, (&slots, |times| windows.only_cell(times).is_some()), guard)
     }
 
     /// Adds the matches of a rollup, and returns how many records it covers.

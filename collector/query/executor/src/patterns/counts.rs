@@ -2,7 +2,8 @@
 //!
 //! Pieces of parts are counted from their summaries where the filter uses only services and levels, and each of their
 //! time slots is within one cell. Other records are read. Within a part shapes have numbers, so only times and numbers
-//! are read there, unless a message is a field of its body.
+//! are read there, unless a message is a field of its body. A database counts its records by pattern, and the newest record of each
+//! group is read, and stands for all of them.
 //!
 //! Start at [`count`].
 
@@ -14,8 +15,11 @@ use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Sca
 use crate::summaries::{self, SummarizedPiece};
 use arrow_array::Array;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
-use model::{Field, Filter, RecordField, Signal, TimeRange};
-use record_store::{PatternSummary, PatternText, RecordColumns, RowPatterns, Snapshot, message_of};
+use model::{CollectorId, Field, Filter, RecordField, Signal, TimeRange};
+use record_store::{
+    PatternSummary, PatternText, RecordColumns, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, message_of,
+};
+use std::collections::HashMap;
 use text_index::Splitter;
 
 /// How records are counted.
@@ -25,6 +29,8 @@ pub struct PatternGrouping<'a> {
     pub is_by_service: bool,
     /// The cell of a time in the range. Cells ascend with time. Records without a cell are not counted.
     pub cell_of: &'a (dyn Fn(i64) -> Option<usize> + Sync),
+    /// No slot reaches into two cells.
+    pub slots: &'a TimeSlots,
     /// Counts only these shapes.
     pub only: Option<&'a [&'a str]>,
 }
@@ -74,7 +80,15 @@ pub(super) fn count(
         progress.matched = matched;
     }
     if progress.stop.is_none() {
-        let make = || Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new() });
+        let fields = if grouping.is_by_service { &[Field::Service][..] } else { &[] };
+        let counts = (signal == Signal::Logs)
+            .then(|| scan.sources.take_counts((fields, grouping.slots, SpanCounts::Patterns), guard))
+            .flatten();
+        let groups = counts.iter().flat_map(|(counts, _)| counts.groups());
+        let counted = &HashMap::from_iter(groups.filter_map(|(_, _, group)| Some((group.newest?, &group.slots[..]))));
+        let unread = counts.as_ref().map_or(0, |(counts, _)| counts.records() - counted.len() as u64);
+        (progress.scanned, progress.matched) = (progress.scanned + unread, progress.matched + unread);
+        let make = || Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new(), counted });
         let (tallies, mut read) = scan.in_any_order(guard, make)?;
         scan.sources.close_all();
         let later = guard.later(PIPES_GRACE);
@@ -168,14 +182,16 @@ fn learn_shapes(
 }
 
 /// One worker's counts of the records that are read.
-struct Reader<'a> {
+struct Reader<'a, 'c> {
     tally: Tally<'a>,
+    /// The groups that a database has counted, by the collector and the sequence of their newest record.
+    counted: &'c HashMap<(CollectorId, u64), &'c [SlotCounts]>,
     splitter: Splitter,
     /// The rows of the current slice that have a message, each with its shape in the tally.
     found: Vec<(usize, u32)>,
 }
 
-impl<'a> ParallelAccumulator for Reader<'a> {
+impl<'a> ParallelAccumulator for Reader<'a, '_> {
     type Output = Tally<'a>;
 
     fn finish(self) -> Tally<'a> {
@@ -183,7 +199,7 @@ impl<'a> ParallelAccumulator for Reader<'a> {
     }
 }
 
-impl Reader<'_> {
+impl Reader<'_, '_> {
     /// Fills `found`. Messages may be read here, so the caller must check for damage afterwards.
     fn find_shapes(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
@@ -224,7 +240,7 @@ pub(super) fn shape_of<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str
     splitter.split(text).map_or(text, |split| split.shape)
 }
 
-impl Accumulator for Reader<'_> {
+impl Accumulator for Reader<'_, '_> {
     fn touch(&self, columns: RecordColumns<'_>) {
         let batch = columns.batch();
         batch.shapes();
@@ -244,13 +260,24 @@ impl Accumulator for Reader<'_> {
         let (times, sequences, streams) = (batch.times(), batch.sequences(), batch.stream_indexes());
         for (row, shape) in self.found.iter().copied() {
             let (time, sequence) = (times[row], sequences[row]);
-            let Some(cell) = (self.tally.grouping.cell_of)(time) else { continue };
+            let (cell_of, group) = (self.tally.grouping.cell_of, self.counted.get(&(batch.collector(), sequence)));
+            let cell = cell_of(time);
+            if cell.is_none() && group.is_none() {
+                continue;
+            }
             let Some(counted) = self.tally.pattern(shape, &batch.streams()[streams[row] as usize], held)? else {
                 continue;
             };
             let (collector, source) = (batch.collector(), matches.source);
             counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
-            counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;
+            if let (Some(cell), None) = (cell, group) {
+                counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;
+            }
+            for slot in group.copied().unwrap_or_default() {
+                let (first, last) = (slot.times.start.0, slot.times.end.0 - 1);
+                cell_of(first)
+                    .map_or(Ok(()), |cell| counted.add(PatternCell { cell, count: slot.records, first, last }, held))?;
+            }
         }
         Ok(())
     }

@@ -51,6 +51,13 @@ impl First {
         self.keys.iter().map(|key| key.field.clone()).collect()
     }
 
+    /// How many spans are wanted, if the longest come first.
+    pub(super) fn longest(&self) -> Option<record_store::Longest> {
+        let is_by_duration =
+            |key: &SortKey| key.is_descending && key.field == Field::Record(model::RecordField::Duration);
+        self.keys.first().is_some_and(is_by_duration).then_some(record_store::Longest::Spans(self.wanted))
+    }
+
     /// Notes the records of a chunk, except those that enough others sort before.
     pub(super) fn add(
         &mut self,

@@ -59,10 +59,14 @@ pub(super) fn gather(
             return Ok((vec![feed.target], Progress { matched: feed.matched, ..progress }));
         }
         Target::Groups(mut groups) if plan.steps.is_empty() => {
-            from_rollups = groups.add_rollups(scan, &plan.filter, guard);
+            from_rollups = groups.add_rollups(scan, guard);
             if !from_rollups.memory.is_empty() {
                 targets.push(Target::Groups(groups));
             }
+        }
+        Target::First(first) if plan.steps.is_empty() => {
+            from_rollups.matched = first.longest().map_or(0, |longest| scan.sources.keep_longest(longest, guard));
+            from_rollups.scanned = from_rollups.matched;
         }
         Target::Groups(_) | Target::Sort(_) | Target::First(_) => {}
     }

@@ -4,7 +4,6 @@ use super::chunk::{Chunk, ChunkReader, RowBuffer};
 use super::patterns::Patterns;
 use super::sort::Wanted;
 use super::stats::Stats;
-use super::step::all_fields_of_filter;
 use super::tally::Tables;
 use super::top::Top;
 use super::view::Row;
@@ -13,7 +12,8 @@ use crate::rollups::{self, CountedGroups, MatchingRows};
 use crate::scan::{Held, Progress, Scan};
 use filter::limits::SLICE_RECORDS;
 use filter::{QueryGuard, Stop};
-use model::{Field, Filter, TimeRange, TimeStep};
+use model::{Field, TimeRange, TimeStep};
+use record_store::TimeSlots;
 use std::time::Duration;
 
 /// A pipe that makes one row of many.
@@ -43,16 +43,14 @@ impl Groups {
 
     /// Takes out of the scan the row groups that rollups answer, and adds their counts. The result holds no reservation
     /// if nothing was added.
-    pub(crate) fn add_rollups(&mut self, scan: &mut Scan, filter: &Filter, guard: &QueryGuard) -> Progress {
+    pub(crate) fn add_rollups(&mut self, scan: &mut Scan, guard: &QueryGuard) -> Progress {
         let mut progress = Progress::default();
-        let Some((mut fields, steps)) = self.counted_by() else { return progress };
-        let Some(of_filter) = all_fields_of_filter(filter) else { return progress };
-        fields.extend(of_filter);
+        let Some((fields, steps)) = self.counted_by() else { return progress };
         let is_one = |times: TimeRange| {
             let last = times.end.saturating_sub(Duration::from_nanos(1));
             steps.iter().all(|step| step.start_of(times.start) == step.start_of(last))
         };
-        let parts = rollups::take(scan, &fields, is_one, guard);
+        let parts = rollups::take(scan, &fields, (&TimeSlots::of_steps(&steps), is_one), guard);
         if parts.is_empty() {
             return progress;
         }
@@ -93,6 +91,8 @@ impl Groups {
                     totals[row] += count;
                 }
             }
+            // The rows of a chunk descend.
+            found.sort_unstable_by(|one, other| other.cmp(one));
             for found in found.chunks(SLICE_RECORDS) {
                 reader.read(part.columns(), found.to_vec(), guard, &mut |mut chunk| {
                     chunk.weights = chunk.rows.iter().map(|row| std::mem::take(&mut totals[*row])).collect();

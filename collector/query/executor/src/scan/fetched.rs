@@ -12,7 +12,9 @@ use engine::Batch;
 use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Filter, RecordPosition, Stream};
 use parking_lot::Mutex;
-use record_store::{ExternalPages, ExternalRecords, Page, PageRequest, RecordColumns, Selection};
+use record_store::{
+    Counts, ExternalPages, ExternalRecords, Grouping, Longest, Page, PageRequest, RecordColumns, Selection,
+};
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
@@ -72,7 +74,23 @@ impl Fetched {
     ) -> Option<Fetched> {
         let judge = &|filter: &Filter, batches: &[Batch]| verdicts(filter, batches, guard);
         let pages = records.select(Selection { filter, range: window.range, since: window.since, judge }, guard)?;
-        Some(Fetched { pages, state: Mutex::default() })
+        Some(Fetched::of(pages))
+    }
+
+    pub(super) fn of(pages: Box<dyn ExternalPages>) -> Fetched {
+        Fetched { pages, state: Mutex::default() }
+    }
+
+    /// See [`ExternalPages::count`].
+    pub(super) fn count(&self, grouping: Grouping<'_>, guard: &QueryGuard) -> Option<Counts> {
+        self.pages.count(grouping, &|filter, batches| verdicts(filter, batches, guard), guard)
+    }
+
+    /// See [`ExternalPages::keep_longest`].
+    pub(super) fn keep_longest(&self, longest: Longest, guard: &QueryGuard) -> Option<(Fetched, u64)> {
+        let (pages, shorter) =
+            self.pages.keep_longest(longest, &|filter, batches| verdicts(filter, batches, guard), guard)?;
+        Some((Fetched::of(pages), shorter))
     }
 
     /// Fetches the newest records before a position. Pages grow with their `number`, so that a short search fetches little.

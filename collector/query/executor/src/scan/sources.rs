@@ -6,7 +6,9 @@
 
 use super::fetched::{Fetched, NewPage};
 use super::plan::{Arrived, Window};
-use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS};
+use crate::limits::{
+    COUNTS_BYTES_MAX, COUNTS_MEMORY_PER_BYTE, GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS,
+};
 use crate::work::Work;
 use basics::{ErrorClass, Reservation};
 use engine::limits::GROUP_RECORDS;
@@ -14,8 +16,8 @@ use engine::manifest::PartEntry;
 use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{CutShort, QueryGuard, Stop};
-use model::{CollectorId, Filter, RecordPosition, TimeRange};
-use record_store::{ExternalRecords, RecordColumns, Snapshot};
+use model::{CollectorId, Field, Filter, RecordPosition, TimeRange};
+use record_store::{Counts, ExternalRecords, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TimeSlots};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -320,6 +322,34 @@ impl Sources {
             first_source += groups.len();
         }
         self.work.set(work);
+    }
+
+    /// Has the database count the matches that it can, and leaves only its other records to the scan. Call it before the scan.
+    pub(crate) fn take_counts(
+        &mut self,
+        (fields, slots, spans): (&[Field], &TimeSlots, SpanCounts),
+        guard: &QueryGuard,
+    ) -> Option<(Counts, Reservation)> {
+        let list = Arc::get_mut(&mut self.list).expect("no worker is running");
+        let fetched = list.fetched.as_ref().filter(|_| list.arrived.without_late.is_none())?;
+        // The database cannot pair its spans with those that are here.
+        if spans == SpanCounts::Calls && (list.head_records > 0 || !list.stored.is_empty()) {
+            return None;
+        }
+        let bytes_max = (guard.free_bytes() / (2 * COUNTS_MEMORY_PER_BYTE)).min(COUNTS_BYTES_MAX);
+        let mut counts = fetched.count(Grouping { fields, slots, spans, bytes_max }, guard)?;
+        let memory = guard.reserve(counts.memory_bytes()).ok()?;
+        list.fetched = counts.rest.take().map(Fetched::of);
+        Some((counts, memory))
+    }
+
+    /// Has the database leave out spans that are not among the longest, and returns how many matches those are. Call it before the scan.
+    pub(crate) fn keep_longest(&mut self, longest: Longest, guard: &QueryGuard) -> u64 {
+        let list = Arc::get_mut(&mut self.list).expect("no worker is running");
+        let fetched = list.fetched.as_ref().filter(|_| list.arrived.without_late.is_none());
+        let Some((kept, shorter)) = fetched.and_then(|fetched| fetched.keep_longest(longest, guard)) else { return 0 };
+        list.fetched = Some(kept);
+        shorter
     }
 
     /// How many workers the records justify. Each opens one row group at a time; together they leave half of the free memory.

@@ -124,7 +124,6 @@ impl Fleet {
         self.publish(number);
     }
 
-    /// Deletes records. The second peer is away, so its replica hides them by request.
     fn delete(&mut self, is_deleted: impl Fn(usize) -> bool) {
         let (gone, kept): (Vec<_>, Vec<_>) = self.records.drain(..).enumerate().partition(|(at, _)| is_deleted(*at));
         self.records = kept.into_iter().map(|(_, record)| record).collect();
@@ -132,11 +131,10 @@ impl Fleet {
             let positions = gone.iter().map(|(_, record)| record.position);
             positions.filter(|position| position.collector == IDS[number]).map(|position| position.sequence).collect()
         };
-        for (number, tenant) in TENANTS.into_iter().enumerate().take(2) {
+        for (number, tenant) in TENANTS.into_iter().enumerate() {
             self.owners[number].0.hide(tenant, of(number), (Timestamp(0), NOW), NOW).unwrap();
             self.publish(number);
         }
-        self.replicas[1].hide_requested([(TENANTS[2], of(2))].into());
     }
 
     fn snapshot(&self) -> Snapshot {

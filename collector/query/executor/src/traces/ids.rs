@@ -3,7 +3,7 @@
 use super::{Chosen, TracesRequest};
 use crate::limits::ENTRY_BYTES;
 use crate::pipeline::touch_position;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window, scan_all};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::RecordPosition;
@@ -124,7 +124,9 @@ pub(super) fn slowest(
     guard: &QueryGuard,
 ) -> Result<ChosenTraces, QueryError> {
     let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
-    let scan = scan_all(snapshot, &request.filter, Window::overlapping(request.range), guard, make)?;
+    let mut scan = Scan::new(snapshot, &request.filter, Window::overlapping(request.range), guard)?;
+    let shorter = scan.sources.keep_longest(record_store::Longest::Traces(request.limit), guard);
+    let scan = scan.read_all(guard, make)?;
     let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
     for (trace_id, longest) in scan.outputs.into_iter().flatten() {
         let known = all.found.entry(trace_id).or_insert(longest);
@@ -133,7 +135,7 @@ pub(super) fn slowest(
     Ok(ChosenTraces {
         chosen: all.into_chosen(),
         oldest: None,
-        scanned: scan.scanned,
+        scanned: scan.scanned + shorter,
         cut_short: scan.cut_short,
         work: scan.work,
     })

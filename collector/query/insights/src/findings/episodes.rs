@@ -96,6 +96,11 @@ impl Grid {
         (cell <= CELLS).then_some(cell.min(CELLS - 1))
     }
 
+    /// The cells, for a database that counts.
+    pub(super) fn slots(&self) -> record_store::TimeSlots {
+        record_store::TimeSlots::Even { origin: self.time_of(0).0, width: self.width() }
+    }
+
     pub(super) fn time_of(&self, cell: usize) -> Timestamp {
         i64::try_from(self.start + cell as i128 * self.width).map_or(Timestamp::MAX, Timestamp)
     }

@@ -10,12 +10,12 @@ use crate::services::Requests;
 use crate::traffic::OperationTables;
 use basics::Timestamp;
 use executor::scanning::{
-    Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all, scan_with_summaries,
+    Accumulator, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_all, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};
-use model::{Signal, SpanStatus, TimeRange};
+use model::{Field, RecordField, Signal, SpanStatus, TimeRange};
 use record_store::traffic::{Classes, Durations};
-use record_store::{RecordColumns, Snapshot};
+use record_store::{RecordColumns, Snapshot, SpanCounts, TimeSlots};
 
 /// How many of the earliest times [`count_matches`] returns.
 const FIRST_TIMES: usize = 8;
@@ -203,6 +203,18 @@ impl Counting {
         let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
         let (guard, empty) = (inquiry.guard, self.clone());
         let (mut tables, mut classes) = (OperationTables::new(filter.clone(), spans), Classes::default());
+        let mut scan = Scan::new(spans, filter, over.into(), guard)?;
+        let sides = TimeSlots::At(vec![self.during.start.0, self.during.end.0]);
+        let counts = scan.take_counts((&[Field::Record(RecordField::Status)], &sides, SpanCounts::Durations), guard);
+        for (columns, row, group) in counts.iter().flat_map(|(counts, _)| counts.groups()) {
+            let is_failed = columns.spans().is_some_and(|spans| spans.status(row) == SpanStatus::Error);
+            for slot in &group.slots {
+                let mut durations = Durations::default();
+                slot.durations.iter().for_each(|(nanos, spans)| _ = durations.add_many(*nanos, *spans));
+                self.add_all(slot.times.start, &durations, is_failed);
+            }
+        }
+        let counted = counts.map_or(0, |(counts, _)| counts.records());
         let accept = |piece: &SummarizedPiece| {
             let (times, shared) = (piece.times(), piece.times().intersect(self.during));
             let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
@@ -212,11 +224,11 @@ impl Counting {
             }
             Ok(totals.is_some())
         };
-        let scan = scan_with_summaries(spans, filter, over, guard, accept, || Ok(empty.clone()))?;
+        let scan = scan_with_summaries(scan, guard, accept, || Ok(empty.clone()))?;
         for read in &scan.outputs {
             self.sides.iter_mut().zip(read).for_each(|(own, other)| own.absorb(other));
         }
-        Ok(inquiry.count(scan.scanned, scan.cut_short, scan.work).then_some(self.sides))
+        Ok(inquiry.count(scan.scanned + counted, scan.cut_short, scan.work).then_some(self.sides))
     }
 
     fn side_at(&mut self, time: Timestamp) -> &mut Side {

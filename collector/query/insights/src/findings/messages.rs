@@ -88,7 +88,8 @@ pub(super) fn new_patterns(
 ) -> Result<Vec<Found>, QueryError> {
     let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
     let (grid, logged) = (inquiry.grid, &course.logged);
-    let grouping = PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell_of(time), only: None };
+    let grouping =
+        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell_of(time), slots: &grid.slots(), only: None };
     let scan = count_patterns(logs, &trouble, inquiry.window(), grouping, inquiry.guard)?;
     if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
         return Ok(Vec::new());

@@ -10,10 +10,11 @@ use crate::gate::{Effort, Sources};
 use basics::Timestamp;
 use engine::Activity;
 use executor::scanning::{
-    Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_with_summaries,
+    Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};
-use model::{Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
+use model::{AttributeScope, Field, Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
+use record_store::SpanCounts;
 use record_store::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -109,6 +110,19 @@ fn add_senders(
     let (grid, guard) = (inquiry.grid, inquiry.guard);
     let mut summarized = Streams::new(grid);
     let mut memory = Vec::new();
+    let mut scan = Scan::new(snapshot, &Filter::All, inquiry.window().into(), guard)?;
+    let fields = [Field::Service, Field::Scoped(AttributeScope::Resource, VERSION.into())];
+    let slots = grid.slots();
+    let counts = scan.take_counts((&fields, &slots, SpanCounts::Plain), guard);
+    for (columns, row, group) in counts.iter().flat_map(|(counts, _)| counts.groups()) {
+        let stream = &columns.batch().streams()[columns.batch().stream_indexes()[row] as usize];
+        let first = senders.entry((stream.service_id(), version_of(stream))).or_insert(i64::MAX);
+        for slot in &group.slots {
+            keep_earlier(first, slot.times.start.0);
+            summarized.hear(slot.times.start.0);
+        }
+    }
+    let counted = counts.map_or(0, |(counts, _)| counts.records());
     let accept = |piece: &SummarizedPiece| {
         let Some(table) = piece.table_of_all_environments(Activity::TABLE, guard)? else { return Ok(false) };
         let _decoded = guard.reserve(table.bytes.len() as u64 * Activity::BYTES_PER_TABLE_BYTE)?;
@@ -119,9 +133,9 @@ fn add_senders(
         activity.seconds.iter().for_each(|second| summarized.hear(*second));
         Ok(true)
     };
-    let scan = scan_with_summaries(snapshot, &Filter::All, inquiry.window(), guard, accept, || Ok(Streams::new(grid)))?;
+    let scan = scan_with_summaries(scan, guard, accept, || Ok(Streams::new(grid)))?;
     let mut heard = [false; CELLS];
-    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+    if !inquiry.count(scan.scanned + counted, scan.cut_short, scan.work) {
         return Ok(heard);
     }
     for streams in scan.outputs.iter().chain([&summarized]) {

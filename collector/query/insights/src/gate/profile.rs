@@ -118,15 +118,20 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
     add_requests(&mut profile, &all, &Senders::of(sources.spans, side.range, sources.guard).names);
 
     let second_of = |time: i64| usize::try_from(time.saturating_sub(side.range.start.0) / 1_000_000_000).ok();
-    let mut patterns = |levels: &str, cell_of: &(dyn Fn(i64) -> Option<usize> + Sync)| {
-        let grouping = PatternGrouping { is_by_service: false, cell_of, only: None };
-        let scan =
-            count_patterns(sources.logs, &side.filter(levels, Signal::Logs), side.range, grouping, sources.guard)?;
-        effort.add(scan.scanned, scan.cut_short);
-        Ok::<_, QueryError>(scan.outputs)
-    };
+    let mut patterns =
+        |levels: &str, cell_of: &(dyn Fn(i64) -> Option<usize> + Sync), slots: &record_store::TimeSlots| {
+            let grouping = PatternGrouping { is_by_service: false, cell_of, slots, only: None };
+            let scan =
+                count_patterns(sources.logs, &side.filter(levels, Signal::Logs), side.range, grouping, sources.guard)?;
+            effort.add(scan.scanned, scan.cut_short);
+            Ok::<_, QueryError>(scan.outputs)
+        };
     for (role, levels) in [(StepRole::Warning, "level>=warn level<error"), (StepRole::Error, "level>=error")] {
-        let mut found = patterns(levels, &second_of)?;
+        let mut found = patterns(
+            levels,
+            &second_of,
+            &record_store::TimeSlots::Even { origin: side.range.start.0, width: 1_000_000_000 },
+        )?;
         found.sort_by(|left, right| (right.cells.len(), &left.shape).cmp(&(left.cells.len(), &right.shape)));
         for pattern in found.into_iter().take(PROFILE_MESSAGES_MAX) {
             let weight = pattern.cells.iter().map(|cell| cell.count).sum::<u64>() as f64;
@@ -135,7 +140,11 @@ pub(super) fn read(sources: Sources<'_>, side: &Side, effort: &mut Effort) -> Re
         }
     }
     if profile.requests().seen == 0 {
-        profile.records = patterns("", &|_| Some(0))?.iter().flat_map(|one| &one.cells).map(|cell| cell.count).sum();
+        profile.records = patterns("", &|_| Some(0), &record_store::TimeSlots::ONE)?
+            .iter()
+            .flat_map(|one| &one.cells)
+            .map(|cell| cell.count)
+            .sum();
     }
     Ok(profile)
 }

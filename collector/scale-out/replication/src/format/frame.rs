@@ -44,12 +44,6 @@ pub(crate) fn wrap_pieces(magic: [u8; 8], pieces: &[&[u8]]) -> Bytes {
     out.into()
 }
 
-/// The memory that decoding an object takes, as its header says. 0 when it will not be decoded.
-pub fn plain_bytes(object: &[u8]) -> u64 {
-    let length = object.get(10..).and_then(|rest| ByteReader(rest).u32()).map(u64::from);
-    length.filter(|length| *length <= OBJECT_BYTES_MAX).unwrap_or(0)
-}
-
 /// Verifies a frame and decompresses its content.
 pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> {
     let short = || damaged("it is truncated");

@@ -11,8 +11,6 @@ fn log_object() -> LogObject {
         is_last: false,
         positions: 10..14,
         entries: vec![entry(10, "first"), entry(11, ""), entry(13, "last")],
-        samples_base: 4,
-        samples: "samples".into(),
     }
 }
 
@@ -28,14 +26,7 @@ fn state() -> State {
         is_partial: true,
         adopter: Some("b".to_owned()),
         fences: vec![1, 3],
-        retention: None,
     }
-}
-
-fn state_with_retention() -> State {
-    let of =
-        |usual, bytes_max| Retention { usual: Duration::from_secs(usual), longest: Duration::from_secs(9), bytes_max };
-    State { retention: Some([of(1, 4), of(2, 5), of(3, u64::MAX)]), ..state() }
 }
 
 #[test]
@@ -107,18 +98,6 @@ fn entries_outside_the_positions_or_out_of_order_are_refused() {
     }
 }
 
-fn deletes() -> [DeleteRequest; 3] {
-    let times = (Timestamp(1), Timestamp(2));
-    let records = Deleted::Records { signal: model::Signal::Spans, sequences: vec![3, 5], times };
-    let series = |hashes| Deleted::Series { selectors: vec!["up{job=\"shop\"}".to_owned()], range_ms: (-1, 2), hashes };
-    [records, series(Vec::new()), series(vec![7, u128::MAX])].map(|deleted| DeleteRequest {
-        owner: CollectorId(9),
-        requested_at: Timestamp(1_800_000_000),
-        tenant: "shop".parse().unwrap(),
-        deleted,
-    })
-}
-
 /// `UPDATE_EXPECT=1` writes a sample that is missing, and its content without the frame as a seed for the fuzzer.
 #[test]
 fn the_samples_of_version_1_are_read() {
@@ -134,10 +113,7 @@ fn the_samples_of_version_1_are_read() {
     };
     assert_eq!(LogObject::decode(&sample("log", log_object().encode())), Ok(log_object()));
     assert_eq!(State::decode(&sample("state", state().encode())), Ok(state()));
-    assert_eq!(State::decode(&sample("state-retention", state_with_retention().encode())), Ok(state_with_retention()));
-    for (name, delete) in ["delete-records", "delete-series", "delete-series-hashes"].into_iter().zip(deletes()) {
-        assert_eq!(DeleteRequest::decode(&sample(name, delete.encode())), Ok(delete));
-    }
+    assert_eq!(State::decode(&sample("state-retention", state().encode())), Ok(state()));
 }
 
 #[test]

@@ -26,8 +26,7 @@ pub(crate) fn begin_run(object: LogObject, mut state: State) -> FirstObject {
     let number = object.state.number;
     state.fences.push(number);
     state.fences.drain(..state.fences.len().saturating_sub(FENCES_MAX));
-    let object = LogObject { positions: object.positions.end..object.positions.end, entries: Vec::new(), ..object };
-    let last = LogObject { samples: Bytes::new(), ..object };
+    let last = LogObject { positions: object.positions.end..object.positions.end, entries: Vec::new(), ..object };
     FirstObject { bytes: [state.encode(), last.encode()], end: LogEnd { number, last, state } }
 }
 
@@ -89,15 +88,12 @@ async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishErro
         return Err(crate::published::ReadError::Missing { key: folder.section(crate::keys::Section::State) }.into());
     }
     let kept = shared.outbox.opened_with();
-    let (mut state, next, samples_base) = match end {
-        Some(LogEnd { last, state, .. }) if last.positions.end >= kept.start => {
-            (state, last.positions.end, last.samples_base)
-        }
+    let (mut state, next) = match end {
+        Some(LogEnd { last, state, .. }) if last.positions.end >= kept.start => (state, last.positions.end),
         // The entries in between are only in parts: the directory is new to the bucket, or has run without it.
-        end => (state_of_backlog(shared, number, end.map(|end| end.state)).await?, kept.start, 0),
+        end => (state_of_backlog(shared, number, end.map(|end| end.state)).await?, kept.start),
     };
-    (state.tenants, state.adopter) = (data.ingest.tenants().all(), settings.adopter.clone());
-    state.retention = Some(settings.retention);
+    (state.tenants, state.adopter) = (data.ingest.tenants().all(), None);
     let object = LogObject {
         run: shared.run,
         collector: data.collector,
@@ -107,8 +103,6 @@ async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishErro
         is_last: false,
         positions: next..next,
         entries: Vec::new(),
-        samples_base,
-        samples: Bytes::new(),
     };
     Ok(begin_run(object, state))
 }
@@ -136,6 +130,5 @@ async fn state_of_backlog(shared: &Shared, number: u64, earlier: Option<State>) 
         is_partial,
         adopter: None,
         fences,
-        retention: None,
     })
 }

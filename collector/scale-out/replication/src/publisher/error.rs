@@ -85,17 +85,6 @@ pub enum PublishError {
         /// The first such object.
         source: Box<ReadError>,
     },
-    /// The adopter would expire data that the collector keeps.
-    #[error(
-        "this collector has a shorter or smaller retention for {signal} than {name}, and would delete some early; \
-         give it the same retention, or accept that by repeating the command with --force"
-    )]
-    ShorterRetention {
-        /// The name of the collector to adopt.
-        name: String,
-        /// The first signal that differs.
-        signal: &'static str,
-    },
     /// There is no collector to adopt.
     #[error("no collector named {name} has published to the bucket; known collectors: {known}")]
     Unknown {
@@ -154,7 +143,6 @@ impl PublishError {
             | PublishError::Alive { .. }
             | PublishError::Partial { .. }
             | PublishError::Unreadable { .. }
-            | PublishError::ShorterRetention { .. }
             | PublishError::Unknown { .. }
             | PublishError::NotEmpty { .. } => ErrorClass::Invalid,
             PublishError::Bucket(error) => error.class(),

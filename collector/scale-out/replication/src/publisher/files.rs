@@ -105,10 +105,7 @@ impl Uploader<'_> {
         let is_newer = |(signal, store): &(Telemetry, &dyn Lifecycle)| {
             store.manifest().commit_number() != in_force.store(*signal).manifest.commit_number()
         };
-        in_force.is_partial
-            || data.stores().iter().any(is_newer)
-            || outbox.released() > in_force.first_position
-            || self.shared.progress().inbox_next > Some(in_force.inbox_next)
+        in_force.is_partial || data.stores().iter().any(is_newer) || outbox.released() > in_force.first_position
     }
 
     /// Uploads what the stores have at this moment. `None` when a part was quarantined, which changes that.
@@ -116,7 +113,6 @@ impl Uploader<'_> {
         let Shared { data, outbox, .. } = self.shared;
         // Both before the manifests, which then hold all that these two promise.
         let first_position = outbox.released().max(in_force.first_position);
-        let inbox_next = self.shared.progress().inbox_next.unwrap_or(in_force.inbox_next);
         let mut held = Vec::new();
         for (_, store) in data.stores() {
             held.push(store.hold()?);
@@ -150,7 +146,7 @@ impl Uploader<'_> {
             let manifest = if left.is_empty() { held.state } else { Arc::new(held.state.without(&left)) };
             *store = StoreState { manifest, side_files };
         }
-        Ok(Some(Offer { stores, first_position, inbox_next, is_partial: !left.is_empty() }))
+        Ok(Some(Offer { stores, first_position, is_partial: !left.is_empty() }))
     }
 
     /// True when the bucket has both files of the part, which is then told so.
@@ -263,8 +259,7 @@ impl Uploader<'_> {
 
 impl Offer {
     fn differs_from(&self, state: &State) -> bool {
-        (self.first_position, self.inbox_next, self.is_partial)
-            != (state.first_position, state.inbox_next, state.is_partial)
+        (self.first_position, self.is_partial) != (state.first_position, state.is_partial)
             || self.stores != state.stores
     }
 }

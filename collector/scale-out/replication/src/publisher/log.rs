@@ -1,19 +1,15 @@
-//! Creates the log objects of a run: entries, samples, heartbeats, and the states that are offered.
+//! Creates the log objects of a run: entries, heartbeats, and the states that are offered.
 //!
 //! Start at [`run`].
 
 use super::claim::claim;
 use super::{Offer, PublishError, Shared, Work};
 use crate::format::{LogObject, State, StateName};
-use crate::limits::{
-    HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, SAMPLES_BYTES, WAITERS_INTERVAL,
-};
+use crate::limits::{HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, WAITERS_INTERVAL};
 use crate::published::{LogEnd, read_log, read_state};
 use basics::{Reservation, Timestamp};
 use bucket::Created;
 use bytes::Bytes;
-use metric_store::Changes;
-use model::Telemetry;
 use pipeline::OutboxEntries;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -34,8 +30,6 @@ struct LogWriter<'a> {
     in_force: (StateName, Arc<State>),
     /// The objects that the state in force needs, oldest first.
     kept: VecDeque<KeptObject>,
-    /// Taken from the store of metrics, and not yet published.
-    samples: Changes,
     /// The last object was full.
     has_more: bool,
 }
@@ -44,8 +38,6 @@ struct LogWriter<'a> {
 struct KeptObject {
     number: u64,
     positions_end: u64,
-    /// `None` without samples.
-    samples_base: Option<u64>,
 }
 
 /// Publishes until the last object of the run exists.
@@ -54,12 +46,7 @@ pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
     shared.outbox.confirm(last.positions.end);
     tracing::info!(collector = &**shared.folder.name(), number, "publishing to the bucket");
     // The objects of earlier runs count as one.
-    let earlier = KeptObject {
-        number: state.first_log,
-        positions_end: last.positions.end,
-        samples_base: Some(last.samples_base),
-    };
-    let inbox_next = state.inbox_next;
+    let earlier = KeptObject { number: state.first_log, positions_end: last.positions.end };
     let mut writer = LogWriter {
         shared,
         first: number,
@@ -68,13 +55,9 @@ pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
         begun: shared.data.clock.monotonic(),
         in_force: (last.state, Arc::new(state)),
         kept: VecDeque::from([earlier]),
-        samples: Changes { is_only_own: true, ..Changes::default() },
         has_more: true,
     };
-    {
-        let mut progress = shared.progress();
-        (progress.in_force, progress.inbox_next) = (Some(writer.in_force.clone()), Some(inbox_next));
-    }
+    shared.progress().in_force = Some(writer.in_force.clone());
     loop {
         writer.wait_until_due().await;
         if writer.publish().await? {
@@ -107,24 +90,9 @@ impl LogWriter<'_> {
     }
 
     /// True when more than the process's own telemetry is unpublished.
-    fn has_news(&mut self) -> bool {
+    fn has_news(&self) -> bool {
         let (outbox, ready) = (&self.shared.outbox, self.shared.outbox.ready());
-        self.take_samples();
-        (outbox.has_sent_data() && !ready.is_empty())
-            || !self.samples.is_only_own
-            || self.samples.has_more
-            || self.offer_within(ready.end).is_some()
-    }
-
-    fn take_samples(&mut self) {
-        let Some(room) = SAMPLES_BYTES.checked_sub(self.samples.bytes.len()) else {
-            self.samples.has_more = true;
-            return;
-        };
-        let Changes { bytes, base, has_more, is_only_own } = self.shared.data.metrics.take_changes(room);
-        self.samples.bytes.extend(bytes);
-        (self.samples.base, self.samples.has_more) = (base, has_more);
-        self.samples.is_only_own &= is_only_own;
+        (outbox.has_sent_data() && !ready.is_empty()) || self.offer_within(ready.end).is_some()
     }
 
     /// The offered manifests, unless they are ahead of the log: an adoption needs the entries of the other stores up to there.
@@ -143,11 +111,8 @@ impl LogWriter<'_> {
         let (bytes_max, _memory) = self.reserve();
         let OutboxEntries { positions, entries } =
             shared.retry(Work::Log, async || Ok(outbox.read(bytes_max)?)).await?;
-        // After the entries, so that their samples and their tenants are included.
-        self.take_samples();
-        let samples = std::mem::replace(&mut self.samples, Changes { is_only_own: true, ..Changes::default() });
-        self.has_more = samples.has_more || positions.end < ready_end;
-        self.keep(number, positions.end, &samples);
+        self.has_more = positions.end < ready_end;
+        self.keep(number, positions.end);
         let offer = self.offer_within(positions.end);
         let new_state = self.new_state(offer.as_deref(), number);
         let state_bytes = new_state.as_ref().map(State::encode);
@@ -169,8 +134,6 @@ impl LogWriter<'_> {
             is_last,
             positions,
             entries: Vec::new(),
-            samples_base: samples.base,
-            samples: samples.bytes.into(),
         };
         let (written_at, bytes) = (object.written_at, object.encode_with(&entries));
         drop((object, entries));
@@ -195,14 +158,11 @@ impl LogWriter<'_> {
         (bytes, data.budget.try_reserve(bytes * COPIES))
     }
 
-    fn keep(&mut self, number: u64, positions_end: u64, samples: &Changes) {
-        let samples_base = (!samples.bytes.is_empty()).then_some(samples.base);
+    fn keep(&mut self, number: u64, positions_end: u64) {
         let is_full = self.kept.len() >= KEPT_OBJECTS_MAX;
         match self.kept.back_mut().filter(|_| is_full) {
-            Some(last) => {
-                (last.positions_end, last.samples_base) = (positions_end, last.samples_base.max(samples_base))
-            }
-            None => self.kept.push_back(KeptObject { number, positions_end, samples_base }),
+            Some(last) => last.positions_end = positions_end,
+            None => self.kept.push_back(KeptObject { number, positions_end }),
         }
     }
 
@@ -213,13 +173,9 @@ impl LogWriter<'_> {
             return None;
         }
         let mut state = State { tenants: tenants.all(), ..State::clone(&self.in_force.1) };
-        if let Some(&Offer { ref stores, first_position, inbox_next, is_partial }) = offer {
-            state = State { stores: stores.clone(), first_position, inbox_next, is_partial, ..state };
-            let sealed = state.store(Telemetry::Metrics).manifest.sealed();
-            let is_spent = |kept: &mut KeptObject| {
-                kept.positions_end <= first_position && kept.samples_base.is_none_or(|base| base < sealed)
-            };
-            while self.kept.pop_front_if(is_spent).is_some() {}
+        if let Some(&Offer { ref stores, first_position, is_partial }) = offer {
+            state = State { stores: stores.clone(), first_position, is_partial, ..state };
+            while self.kept.pop_front_if(|kept| kept.positions_end <= first_position).is_some() {}
             state.first_log = self.kept.front().map_or(number, |kept| kept.number);
         }
         Some(state)
@@ -233,7 +189,7 @@ impl LogWriter<'_> {
         if let Created::Taken(other) = bucket.create(&folder.log(number), object).await? {
             return Err(self.why_taken(&other).await);
         }
-        // The whole folder, with the object that would have stopped this run, is removed when an adopted collector has expired.
+        // The whole folder, with the object that would have stopped this run, may have been removed meanwhile.
         let has_slept = data.clock.now().since(self.written_at) >= LONG_SLEEP;
         if has_slept && read_log(bucket, folder, self.first).await?.is_none_or(|first| first.run != *run) {
             return Err(PublishError::Replaced { name: self.shared.name() });

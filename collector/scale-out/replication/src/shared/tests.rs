@@ -1,7 +1,5 @@
-use super::lease::EXPIRY;
 use super::*;
 use bucket::BucketSettings;
-use model::CollectorId;
 use std::sync::atomic::{AtomicU64, Ordering};
 use testkit::s3::{Lie, LyingBucket, Requests};
 
@@ -35,7 +33,7 @@ fn read(document: &mut Document) -> Bytes {
 }
 
 fn try_write(document: &mut Document, content: Bytes) -> bool {
-    document.bucket.clone().wait(document.try_write(content, Proof::List)).unwrap()
+    document.bucket.clone().wait(document.try_write(content)).unwrap()
 }
 
 fn append(document: &mut Document, byte: u8) {
@@ -92,70 +90,6 @@ fn a_damaged_version_costs_its_change_and_an_emptied_bucket_starts_over() {
     store.keys("").iter().for_each(|key| assert!(store.remove(key)));
     clock.pass(LIST_INTERVAL);
     assert_eq!((read(&mut writer).len(), writer.number()), (0, 0));
-}
-
-struct Contender(Lease, LeaseRenewer, Bucket);
-
-impl Contender {
-    fn new(store: &LyingBucket, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
-        let document = document(store, &id.to_string(), clock);
-        let bucket = document.bucket.clone();
-        let (lease, renewer) = Lease::new(document, CollectorId(id));
-        lease.set_need(Need::Rank(rank));
-        Contender(lease, renewer, bucket)
-    }
-
-    fn step(&mut self) -> (Role, Option<Bytes>) {
-        self.2.wait(self.1.step());
-        self.0.poll()
-    }
-}
-
-#[test]
-fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not() {
-    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
-    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
-    assert_eq!(a.step(), (Role::Holder, None));
-    a.0.publish("of a".into());
-    for _ in 0..4 {
-        clock.pass(EXPIRY / 2);
-        assert_eq!([a.step(), b.step()], [(Role::Holder, None), (Role::Follower, Some("of a".into()))]);
-    }
-    assert_eq!([a.0.other_holder(), b.0.other_holder()], [None, Some(CollectorId(1))]);
-    clock.pass(EXPIRY);
-    assert_eq!(b.step(), (Role::Holder, None));
-    assert_eq!(b.0.other_holder(), None);
-    a.0.publish("stale".into());
-    assert_eq!(a.step(), (Role::Follower, Some("of a".into())));
-    assert!(!a.0.confirm());
-}
-
-#[test]
-fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
-    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
-    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
-    a.step();
-    a.0.publish("last".into());
-    let Contender(lease, renewer, bucket) = a;
-    drop(lease);
-    bucket.wait(renewer.run());
-    assert_eq!(b.step(), (Role::Holder, Some("last".into())));
-    assert_eq!(Contender::new(&store, 2, 0, &clock).step(), (Role::Holder, None));
-    assert_eq!(Contender::new(&store, 3, 0, &clock).step().0, Role::Follower);
-    assert_eq!(Contender::new(&store, 4, 1, &clock).step().0, Role::Holder);
-}
-
-#[test]
-fn all_do_the_job_while_the_bucket_is_away_and_the_holder_alone_afterwards() {
-    let (store, clock) = (LyingBucket::start(), Arc::<Seconds>::default());
-    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
-    assert_eq!([a.step().0, b.step().0], [Role::Holder, Role::Follower]);
-    store.lie(Lie::Refuse(403, "AccessDenied"));
-    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::Follower]);
-    clock.pass(EXPIRY);
-    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::CutOff]);
-    store.stop_lying();
-    assert_eq!([b.step().0, a.step().0, b.step().0], [Role::CutOff, Role::Holder, Role::Follower]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Finds the streams that records name by their ids, and caches them.
 
-use super::Records;
+use super::View;
 use crate::client::Shards;
 use crate::condition::Streams;
 use crate::insert::hour_of;
@@ -20,7 +20,7 @@ pub(super) struct StreamCache {
     text_bytes: u64,
 }
 
-impl Records {
+impl View {
     /// The streams with records in the hours of a range, and whether those are all.
     pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Option<(Streams, bool)> {
         let mut parameters = Parameters::default();
@@ -28,9 +28,10 @@ impl Records {
             "SELECT DISTINCT stream {} LIMIT {LISTED_STREAMS_MAX}",
             self.streams_within(range, &mut parameters)
         );
-        let response = self.fetch(&Statement { sql, parameters }, Shards::Reachable, LOOKUP_BYTES_MAX, watch)?;
         let ids =
-            RowReader(&response.bytes).all(RowReader::u64).or_else(|| self.malformed("the id of a stream is cut"))?;
+            self.fetch_rows((&Statement { sql, parameters }, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| {
+                row.u64()
+            })?;
         let are_all = ids.len() < LISTED_STREAMS_MAX;
         Some((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
     }
@@ -46,16 +47,20 @@ impl Records {
             let mut parameters = Parameters::default();
             let (within, ids) = (self.streams_within(range, &mut parameters), parameters.list("UInt64", ids));
             let sql = format!("SELECT stream, resource, scope {within} AND stream IN {ids} LIMIT 1 BY stream");
-            let response = self.fetch(&Statement { sql, parameters }, Shards::Reachable, LOOKUP_BYTES_MAX, watch)?;
-            let stream =
-                |row: &mut RowReader<'_>| Some((row.u64()?, Arc::new(stream_text::read(row.text()?, row.text()?)?)));
-            let streams = RowReader(&response.bytes).all(stream).filter(|_| response.is_whole);
-            let streams = streams.or_else(|| self.malformed("its streams are invalid or too long"))?;
+            let mut text_bytes = 0;
+            let stream = |row: &mut RowReader<'_>| {
+                let (id, resource, scope) = (row.u64()?, row.text()?, row.text()?);
+                text_bytes += (resource.len() + scope.len()) as u64;
+                Some((id, Arc::new(stream_text::read(resource, scope)?)))
+            };
+            let streams =
+                self.fetch_rows((&Statement { sql, parameters }, Shards::Reachable), LOOKUP_BYTES_MAX, watch, stream);
+            let streams = self.required(streams, watch)?;
             let mut cache = self.shared.streams.lock();
             if cache.text_bytes >= CACHED_STREAMS_BYTES_MAX {
                 *cache = StreamCache::default();
             }
-            cache.text_bytes += response.bytes.len() as u64;
+            cache.text_bytes += text_bytes;
             cache.tenants.entry(self.tenant.clone()).or_default().extend(streams.iter().cloned());
             found.extend(streams);
         }

@@ -2,8 +2,7 @@
 //!
 //! A series is named by a hash of its labels, so a tombstone does not keep the texts that it was made to remove.
 
-use crate::DeletedSeries;
-use crate::manifest::{PartEntry, Tombstone, TombstoneId};
+use crate::manifest::{PartEntry, Tombstone};
 use model::LabelSet;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128;
@@ -49,32 +48,6 @@ impl SeriesTombstone {
 }
 
 impl PartDeletes {
-    /// Adds a delete that the owner of a replica has not applied yet. It is only in memory, and holds for every part.
-    pub fn add_requested(&mut self, deleted: DeletedSeries) {
-        let DeletedSeries { tenant, mut series, time_min, time_max, now } = deleted;
-        series.sort_unstable();
-        let entry = Tombstone {
-            id: TombstoneId(u64::MAX),
-            tenant,
-            time_min,
-            time_max,
-            sequence_min: 0,
-            sequence_max: u64::MAX,
-            created_at: now,
-            records: series.len() as u64,
-            settled_at: 0,
-            crc: 0,
-        };
-        self.0.push(Arc::new(SeriesTombstone { entry, series }));
-    }
-
-    /// These tombstones and those of `other`.
-    #[must_use]
-    pub fn with(mut self, other: &PartDeletes) -> PartDeletes {
-        self.0.extend(other.0.iter().cloned());
-        self
-    }
-
     /// What is left of a range of times, both ends included, in a series with these labels. `None` when all of it is.
     pub fn left_of<'a>(
         &self,

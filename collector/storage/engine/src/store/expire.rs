@@ -1,7 +1,7 @@
 //! Expires parts by age and by total size.
 
 use super::{Durable, PartKind, Store, StoreError};
-use crate::manifest::Edit;
+use crate::manifest::{Edit, PartId};
 use crate::retention::{LeavingPart, RetainedPart, RetentionReason, RetentionSettings, leaving};
 use basics::Timestamp;
 
@@ -36,6 +36,18 @@ impl<K: PartKind> Store<K> {
             drop(expired);
         }
         Ok(report)
+    }
+
+    /// Removes parts whose data is elsewhere, as far as they are still here. No merge may run.
+    pub fn remove_parts(&self, parts: &[PartId]) -> Result<(), StoreError> {
+        let Some(mut durable) = self.durable() else { return Ok(()) };
+        let edits = Vec::from_iter(
+            parts.iter().copied().filter(|id| durable.manifest.state().is_live(*id)).map(Edit::RemovePart),
+        );
+        let removed = (!edits.is_empty()).then(|| self.commit(&mut durable, &edits, &|_| {})).transpose()?;
+        drop(durable);
+        drop(removed);
+        Ok(())
     }
 }
 

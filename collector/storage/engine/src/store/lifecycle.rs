@@ -21,6 +21,8 @@ pub trait Lifecycle: Sync {
     fn retain_by(&self, rules: RetentionRules);
     /// See [`Store::expire`].
     fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError>;
+    /// See [`Store::remove_parts`].
+    fn remove_parts(&self, parts: &[PartId]) -> Result<(), StoreError>;
     /// See [`Store::quarantine_damaged`].
     fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>>;
     /// See [`Store::damaged_indexes`].
@@ -74,6 +76,10 @@ impl<K: PartKind + 'static> Lifecycle for Store<K> {
 
     fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError> {
         Store::expire(self, settings, now)
+    }
+
+    fn remove_parts(&self, parts: &[PartId]) -> Result<(), StoreError> {
+        Store::remove_parts(self, parts)
     }
 
     fn quarantine_damaged(&self) -> Vec<Result<(PartId, String), StoreError>> {

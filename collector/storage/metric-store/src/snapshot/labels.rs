@@ -15,6 +15,9 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut names = Texts::new(watch);
+        self.ask(|external| external.distinct(None, (selection, RowKinds::SAMPLES), watch))?
+            .iter()
+            .for_each(|name| names.add(name));
         self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
             finder.each_name(found, &mut |name| names.add(name));
             Ok(())
@@ -54,6 +57,9 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut values = Texts::new(watch);
+        self.ask(|external| external.distinct(Some(label), (selection, kinds), watch))?
+            .iter()
+            .for_each(|value| values.add(value));
         self.each_group(selection, kinds, watch, &mut |_, finder, found| {
             finder.each_value(found, label, &mut |value| values.add(value));
             Ok(())

@@ -4,7 +4,10 @@
 //! released once the caller has seen them, so a caller that keeps some charges them itself.
 
 use super::corrections::{corrected, correction, first_correction, is_of_counter};
+use super::fetched::Fetched;
+use super::series_table::SeriesTable;
 use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, late_deltas, signed};
+use crate::external::FetchedSeries;
 use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE, TOTAL_BEHIND_MS};
 use crate::open_samples::exemplar_bytes;
 use engine::PartError;
@@ -31,6 +34,7 @@ struct Reading<'a> {
     /// The memory that is charged for the current series.
     series_bytes: usize,
     slice: Samples,
+    fetched: Fetched,
 }
 
 impl SeriesSnapshot {
@@ -59,6 +63,23 @@ impl SeriesSnapshot {
         }
         reading.end()?;
         watch.worked(worked)
+    }
+
+    pub(super) fn read_stored(
+        &self,
+        selection: &SeriesSelection,
+        table: &SeriesTable,
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(&LabelSet, &FetchedSeries) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        let mut reading = Reading::new(self, selection, watch);
+        for (labels, sources) in table.labels.iter().zip(&table.sources) {
+            let mut stored = FetchedSeries::default();
+            reading.samples(sources, &mut stored.samples)?;
+            each(labels, &stored)?;
+            watch.holds(-signed(std::mem::take(&mut reading.series_bytes)))?;
+        }
+        reading.end()
     }
 
     /// The series of a metric that may have rows of these kinds in a range. They are searched once for each query.
@@ -105,7 +126,15 @@ impl<'a> Reading<'a> {
     fn new(snapshot: &'a SeriesSnapshot, selection: &SeriesSelection, watch: &'a dyn QueryWatch) -> Reading<'a> {
         let readers = snapshot.parts.iter().map(|_| None).collect();
         let range = (selection.first_ms, selection.last_ms);
-        Reading { snapshot, watch, range, readers, series_bytes: 0, slice: Samples::default() }
+        Reading {
+            snapshot,
+            watch,
+            range,
+            readers,
+            series_bytes: 0,
+            slice: Samples::default(),
+            fetched: Fetched::default(),
+        }
     }
 
     fn samples(&mut self, sources: &Sources, samples: &mut Samples) -> Result<(), SeriesError> {
@@ -116,6 +145,10 @@ impl<'a> Reading<'a> {
                 reader.read(row, range, samples).inspect_err(|_| samples.truncate(before))
             })?;
             self.series_bytes += charge(samples, before, watch)?;
+        }
+        if let Some(external) = &sources.external {
+            let fetched = self.fetched.get(self.snapshot, external, (range, RowKinds::SAMPLES), watch)?;
+            fetched.samples.iter().for_each(|sample| samples.push_sample(sample));
         }
         for open in &sources.open {
             let sorting_bytes = signed(open.sorting_bytes());
@@ -187,6 +220,11 @@ impl<'a> Reading<'a> {
             self.watch.worked(exemplars.len() - before)?;
             bytes += more;
         }
+        if let Some(external) = &sources.external {
+            exemplars.extend_from_slice(
+                &self.fetched.get(self.snapshot, external, (range, RowKinds::EXEMPLARS), self.watch)?.exemplars,
+            );
+        }
         exemplars.extend(sources.open.iter().flat_map(|open| open.exemplars(range)).cloned());
         thin_exemplars(&mut exemplars);
         self.watch.holds(signed(exemplar_bytes(&exemplars)) - signed(bytes))?;
@@ -217,7 +255,7 @@ impl<'a> Reading<'a> {
     }
 
     fn end(self) -> Result<(), SeriesError> {
-        let bytes: usize = self.readers.iter().flatten().map(|(_, bytes)| bytes).sum();
+        let bytes = self.readers.iter().flatten().map(|(_, bytes)| bytes).sum::<usize>() + self.fetched.bytes();
         if bytes > 0 { self.watch.holds(-signed(bytes)) } else { Ok(()) }
     }
 }

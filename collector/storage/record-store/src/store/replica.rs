@@ -1,4 +1,4 @@
-//! A read-only copy of another collector's store. One thread appends its unsealed requests and follows its manifests.
+//! A read-only copy of another collector's store. One thread follows its manifests.
 
 use super::RecordStore;
 use crate::assemble::first_sequence_of;

@@ -126,6 +126,8 @@ pub struct Calls {
     pub(super) parents: Vec<OpenSpan>,
     pub(super) children: Vec<OpenSpan>,
     link_bytes: u64,
+    /// If set, it gets each link with its duration, and nothing is counted.
+    pub(super) traced: Option<Vec<(Link, i64)>>,
 }
 
 /// The memory of a link without its buckets.
@@ -138,7 +140,14 @@ const PAIRED_CHILD_BYTES: usize = 40;
 impl Calls {
     /// Collects the spans of a share.
     pub fn new(share: Share) -> Calls {
-        Calls { share, links: HashMap::default(), parents: Vec::new(), children: Vec::new(), link_bytes: 0 }
+        Calls {
+            share,
+            links: HashMap::default(),
+            parents: Vec::new(),
+            children: Vec::new(),
+            link_bytes: 0,
+            traced: None,
+        }
     }
 
     /// Reads the columns that [`Calls::add`] uses beyond those of the classifier.
@@ -248,7 +257,15 @@ impl Calls {
 
     #[inline]
     pub(super) fn count(&mut self, link: Link, nanos: i64) {
-        self.link_bytes += self.durations_of(link).add(nanos);
+        match &mut self.traced {
+            Some(traced) => traced.push((link, nanos)),
+            None => self.count_many(link, nanos, 1),
+        }
+    }
+
+    #[inline]
+    pub(super) fn count_many(&mut self, link: Link, nanos: i64, spans: u64) {
+        self.link_bytes += self.durations_of(link).add_many(nanos, spans);
     }
 
     /// Counts a child whose parent is unknown, or says nothing about it.
@@ -287,7 +304,7 @@ impl Calls {
 
 /// A call to a database or a cache leads there whether or not a span answers it, so it is paired only as a producer.
 #[inline]
-fn may_be_parent(span: &SpanClass) -> bool {
+pub(super) fn may_be_parent(span: &SpanClass) -> bool {
     let is_paired_call = span.kind == SpanKind::Producer || !calls_storage(span);
     span.proxy.is_some() || if span.kind.is_call() { is_paired_call } else { span.is_request() }
 }
@@ -299,19 +316,24 @@ fn calls_storage(span: &SpanClass) -> bool {
 
 /// The distinct keys of the spans that the text form of a list of links names; see [`key_of`].
 pub fn linked_keys(links: &str) -> Vec<u64> {
+    let mut keys =
+        Vec::from_iter(linked_spans(links).iter().filter_map(|(trace, span)| key_of(trace.bytes(), span.bytes())));
+    keys.sort_unstable();
+    keys.dedup();
+    keys
+}
+
+pub(super) fn linked_spans(links: &str) -> Vec<(TraceId, SpanId)> {
     let Some(Value::Array(links)) = Value::parse_text_form(links) else { return Vec::new() };
-    let key = |link: &Value| {
+    let ids = |link: &Value| {
         let Value::Map(fields) = link else { return None };
         let text = |wanted: &str| match fields.iter().find(|(name, _)| **name == *wanted)? {
             (_, Value::Str(text)) => Some(text),
             _ => None,
         };
-        key_of(text("trace_id")?.parse::<TraceId>().ok()?.bytes(), text("span_id")?.parse::<SpanId>().ok()?.bytes())
+        Some((text("trace_id")?.parse().ok()?, text("span_id")?.parse().ok()?))
     };
-    let mut keys: Vec<u64> = links.iter().filter_map(key).collect();
-    keys.sort_unstable();
-    keys.dedup();
-    keys
+    links.iter().filter_map(ids).collect()
 }
 
 /// True for a parent that counts as [`Relation::Unanswered`] unless a child answers it. A message always goes to its queue.

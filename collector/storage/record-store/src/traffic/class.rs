@@ -148,6 +148,21 @@ impl SpanClass {
         self.attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| &**value)
     }
 
+    /// Its key with another name, and with or without what attributes tell.
+    pub(super) fn key_with(&self, name: Option<&str>, has_attributes: bool) -> Vec<u8> {
+        let SpanClass { ref service, proxy, kind, is_root, is_error, is_not_found, weight, ref attributes, .. } = *self;
+        let mut key = TableWriter::default();
+        write_sender(&mut key, service, proxy);
+        let span = SpanFields { kind, is_root, is_error, is_not_found: is_not_found && has_attributes, weight, name };
+        write_span(
+            &mut key,
+            span,
+            attributes.iter().filter(|_| has_attributes).map(|(name, value)| (&**name, &**value)),
+        );
+        self.environment.iter().for_each(|environment| write_environment(&mut key, environment));
+        key.0
+    }
+
     /// A stream with its service and its proxy.
     fn stream(&self) -> Stream {
         let ServiceId { name, namespace, k8s_namespace } = &self.service;
@@ -161,7 +176,7 @@ impl SpanClass {
         }
     }
 
-    fn decode(key: &[u8]) -> Option<SpanClass> {
+    pub(super) fn decode(key: &[u8]) -> Option<SpanClass> {
         let text = |reader: &mut TableReader<'_>| std::str::from_utf8(reader.text()?).ok().map(Box::<str>::from);
         let reader = &mut TableReader(key);
         let service = ServiceId { name: text(reader)?, namespace: text(reader)?, k8s_namespace: text(reader)? };
@@ -304,16 +319,14 @@ impl Classes {
         table.text(&self.list[class as usize].1);
     }
 
+    pub(super) fn key(&self, class: u32) -> &[u8] {
+        &self.list[class as usize].1
+    }
+
     /// The number of the class that differs from this one only in having no name.
     pub(super) fn without_name(&mut self, class: u32) -> u32 {
-        let SpanClass { ref service, proxy, kind, is_root, is_error, is_not_found, weight, ref attributes, .. } =
-            self[class];
-        let mut key = TableWriter::default();
-        write_sender(&mut key, service, proxy);
-        let span = SpanFields { kind, is_root, is_error, is_not_found, weight, name: None };
-        write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
-        self[class].environment.iter().for_each(|environment| write_environment(&mut key, environment));
-        self.number_of(&key.0).expect("the key was just written")
+        let key = self[class].key_with(None, true);
+        self.number_of(&key).expect("the key was just written")
     }
 }
 

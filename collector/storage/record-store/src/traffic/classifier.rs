@@ -1,7 +1,7 @@
 //! Finds the class of each span of a batch.
 
 use super::ClassifiedRow;
-use super::class::{Classes, SpanFields, write_environment, write_sender, write_span};
+use super::class::{Classes, SpanClass, SpanFields, write_environment, write_sender, write_span};
 use super::weight::Weight;
 use crate::columns::{AddedColumn, RecordColumns, SpanView};
 use basics::TextHash;
@@ -93,6 +93,23 @@ impl Classifier {
         if self.detail.has_attributes {
             ClassAttributes::of(columns.batch(), spans);
         }
+    }
+
+    /// Whether classes have names.
+    pub fn has_names(&self) -> bool {
+        self.detail.names != Names::None
+    }
+
+    /// The class of spans with a name and the [stored](super::SpanMarks) key of a class; `None` for an invalid key.
+    pub fn class_of_stored(&mut self, key: &[u8], name: &str) -> Option<u32> {
+        let (stored, mut sender) = (SpanClass::decode(key)?, TableWriter::default());
+        write_sender(&mut sender, &stored.service, stored.proxy);
+        let has_name = match self.detail.names {
+            Names::None => false,
+            Names::Frequent => is_frequent(self.names.entry(sender.0).or_default(), name, &mut self.bytes),
+            Names::All => true,
+        };
+        self.classes.number_of(&stored.key_with(has_name.then_some(name), self.detail.has_attributes))
     }
 
     /// The classes of these rows. A batch of log records has none.

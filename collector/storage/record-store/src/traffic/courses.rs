@@ -15,7 +15,7 @@ const WIDTHS: [(i64, i64); 4] = [
     (3_600 * SECOND, i64::MAX),
 ];
 /// A shorter span is no example of a delay, since users cannot feel it. Trace ids do not compress, so few are stored.
-const EXAMPLE_NANOS_MIN: i64 = 50_000_000;
+pub const EXAMPLE_NANOS_MIN: i64 = 50_000_000;
 /// The memory of a slot in its table, with a dozen steps.
 const SLOT_BYTES: u64 = 256;
 
@@ -98,6 +98,13 @@ impl Courses {
                 slot.example = slot.example.max(Some((nanos, trace_id)));
             }
         }
+    }
+
+    /// Adds spans of one class that a database has counted in one slot.
+    pub fn add_counted(&mut self, class: u32, counted: &crate::SlotCounts) {
+        let slot = self.slot(class, counted.times.start.0);
+        counted.durations.iter().for_each(|(nanos, spans)| _ = slot.count(0, step_of(*nanos), *spans));
+        slot.example = slot.example.max(counted.example);
     }
 
     /// Adds the counts of another worker, whose classes have these numbers here.

@@ -31,6 +31,12 @@ impl Durations {
         self.add_to(bucket_of(nanos), 1)
     }
 
+    /// Like [`Durations::add`], for several equal ones.
+    #[inline]
+    pub fn add_many(&mut self, nanos: i64, count: u64) -> u64 {
+        self.add_to(bucket_of(nanos), count)
+    }
+
     /// Takes back a duration that was counted.
     pub(super) fn remove(&mut self, nanos: i64) {
         let bucket = bucket_of(nanos);

@@ -35,6 +35,13 @@ impl Totals {
         }
     }
 
+    /// Adds spans of one class that a database has counted.
+    pub fn add_counted(&mut self, class: u32, counted: &crate::SlotCounts) {
+        let total = self.count(class, counted.records, counted.times.end.0 - 1);
+        self.bytes +=
+            counted.durations.iter().map(|(nanos, spans)| total.durations.add_many(*nanos, *spans)).sum::<u64>();
+    }
+
     /// Adds the counts of another worker, whose classes have these numbers here.
     pub fn absorb(&mut self, other: &Totals, numbers: &[u32]) {
         other.iter().for_each(|(class, total)| self.absorb_one(numbers[class as usize], total));

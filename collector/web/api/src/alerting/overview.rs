@@ -234,7 +234,7 @@ fn answer(
 
 fn name_of_other(state: &QueryState, collector: EvaluatedBy) -> Option<String> {
     let EvaluatedBy::Other(Some(id)) = collector else { return None };
-    state.store.replicas().all().iter().find(|(peer, _)| peer.id == id).map(|(peer, _)| peer.name.to_string())
+    state.peers.as_ref()?.name_of(id)
 }
 
 fn id_of(labels: &LabelSet) -> String {

@@ -96,7 +96,7 @@ fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedRespo
         after: response.after.iter().map(render::record).collect(),
         before: response.before.iter().map(render::record).collect(),
         cut_short: lacks.with(response.cut_short),
-        explain: is_explained.then(|| explanation_of(&response.work)),
+        explain: is_explained.then(|| explanation_of(&response.work, ctx.guard.fetches())),
         record: response.record.as_ref().map(render::record),
         took_ms: ctx.took_ms(),
     })

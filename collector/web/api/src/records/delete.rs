@@ -1,20 +1,15 @@
 //! `POST /api/v1/logs/delete` and `/api/v1/spans/delete`: matching records are hidden at once and removed from disk
 //! later.
 //!
-//! Matches of other collectors are handed to their owners ([`api_core::peers::Peers`]), and are hidden here at once.
-//!
-//! Always true: without `partial`, either all matches are deleted or none is, unless the bucket or the disk fails half way, which
-//! is an error. The process log records what was deleted,
-//! by whom, and for which query.
+//! Always true: without `partial`, either all matches are deleted or none is, unless ClickHouse or the disk fails half way, which
+//! is an error. The process log records what was deleted, by whom, and for which query.
 
-use crate::limits::PEER_ARRIVAL_WAIT;
 use crate::records::paths::signal_path;
 use api_core::access::Access;
 use api_core::changes::read_delete_params;
 use api_core::json::milliseconds;
 use api_core::missing::DataGaps;
 use api_core::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
-use api_core::peers::PeerDelete;
 use api_core::query::QUERY_ERRORS;
 use api_core::state::{QueryState, Routes};
 use api_types::delete::DeleteResponse;
@@ -24,7 +19,7 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, Timestamp, error_chain};
 use executor::{CutShort, MatchingRequest, MatchingResult, QueryGuard};
 use model::{Present, Signal, TimeRange};
-use record_store::{Peer, RecordStore, Snapshot, StoreError};
+use record_store::{RecordStore, Snapshot, StoreError};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -32,7 +27,6 @@ use service::Scope;
 use service::json::Time;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
-use std::sync::Arc;
 use std::time::Duration;
 
 /// What to delete. Without `since`, `start` and `end`, records of all times match.
@@ -104,16 +98,9 @@ async fn by_post(
     if state.store.is_replaying() && !params.dry_run && !params.partial {
         return Err(nothing_deleted(CutShort::Replaying));
     }
-    if state.store.has_external() && !params.dry_run {
-        let message = "nothing was deleted: records in ClickHouse cannot be deleted through Outrigger yet; run DELETE in ClickHouse";
-        return Err(ApiError::new(ErrorClass::Invalid, message));
-    }
     let started = state.clock.monotonic();
     if !params.dry_run {
-        state.require_writable()?;
-        if !state.store.replicas().all().is_empty() {
-            tokio::time::sleep(PEER_ARRIVAL_WAIT).await;
-        }
+        state.prepare_delete().await;
     }
     let store = state.store.clone();
     let tenant = state.ingest.tenants().find(access.tenant());
@@ -131,20 +118,21 @@ async fn by_post(
         let request = request_of(&params, shared.present(params.tz.as_deref())?)?;
         let (lacks, snapshot) = (shared.lacks(request.range), store.snapshot_of(tenant));
         let mut response = executor::matching(&snapshot, &request, guard)?;
-        let mut of_peers = Vec::new();
         if !dry_run {
             deletion.check(&response, &lacks)?;
-            of_peers = deletion.hide(&store, tenant, &snapshot, &mut response)?;
+            deletion.hide(&store, tenant, &snapshot, &mut response)?;
             if response.matched > 0 {
                 deletion.say_done(&response, &lacks);
             }
         }
-        Ok::<_, ApiError>((response, lacks, of_peers))
+        Ok::<_, ApiError>((response, lacks))
     };
-    let (response, lacks, of_peers) = state.pool.run(state.pool.job_spec(access.tenant()), run).await?;
-    let pending = state.delete_at_peers(access.tenant(), of_peers).await?;
+    let (response, lacks) = state.pool.run(state.pool.job_spec(access.tenant()), run).await?;
+    if !dry_run && response.matched > 0 {
+        state.finish_delete().await;
+    }
     let took = state.clock.monotonic().saturating_sub(started);
-    Ok(axum::Json(DeleteResponse { pending, ..render(&response, &lacks, dry_run, took) }).into_response())
+    Ok(axum::Json(render(&response, &lacks, dry_run, took)).into_response())
 }
 
 fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
@@ -198,26 +186,23 @@ impl Deletion {
         Ok(())
     }
 
-    /// Hides the matches of this collector, and returns those of the others.
     fn hide(
         &self,
         store: &RecordStore,
         tenant: Option<TenantId>,
         snapshot: &Snapshot,
         response: &mut MatchingResult,
-    ) -> Result<Vec<(Arc<Peer>, PeerDelete)>, ApiError> {
-        let (Some(tenant), Some(times)) = (tenant, response.times) else { return Ok(Vec::new()) };
-        let mut of_peers = Vec::new();
-        for collector in snapshot.collectors() {
-            let Some(sequences) = response.sequences.remove(&collector.id) else { continue };
-            match collector.peer.clone() {
-                Some(peer) => of_peers.push((peer, PeerDelete::Records { signal: self.signal, sequences, times })),
-                None => {
-                    store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
-                }
-            }
+    ) -> Result<(), ApiError> {
+        let (Some(tenant), Some(times)) = (tenant, response.times) else { return Ok(()) };
+        if let Some(external) = snapshot.external() {
+            let range = TimeRange { start: times.0, end: Timestamp(times.1.0.saturating_add(1)) };
+            external.delete(&response.sequences, range).map_err(|(class, why)| ApiError::new(class, why))?;
         }
-        Ok(of_peers)
+        let is_local = snapshot.external().is_none() || !snapshot.parts().is_empty();
+        if let Some(sequences) = response.sequences.remove(&store.collector()).filter(|_| is_local) {
+            store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
+        }
+        Ok(())
     }
 
     fn say_done(&self, response: &MatchingResult, lacks: &DataGaps) {
@@ -271,7 +256,6 @@ fn render(response: &MatchingResult, lacks: &DataGaps, dry_run: bool, took: Dura
         matched: response.matched,
         newest: response.times.map(|(_, newest)| Time::of(newest)),
         oldest: response.times.map(|(oldest, _)| Time::of(oldest)),
-        pending: Vec::new(),
         took_ms: milliseconds(took),
     }
 }

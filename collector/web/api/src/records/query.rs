@@ -113,7 +113,12 @@ fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Res
     };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
-    render_result(SearchOutput { result, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
+    render_result(
+        SearchOutput { result, fetches: guard.fetches(), nothing, lacks: ctx.lacks() },
+        form,
+        ctx.text(),
+        || ctx.took(),
+    )
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
@@ -123,16 +128,17 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
 /// The result and, if requested, why it is empty.
 struct SearchOutput {
     result: PipelineResult,
+    fetches: executor::Fetches,
     nothing: Option<Nothing>,
     lacks: DataGaps,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
 fn summary(output: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
-    let SearchOutput { result, nothing, lacks } = output;
+    let SearchOutput { result, fetches, nothing, lacks } = output;
     QuerySummary {
         cut_short: lacks.with(result.cut_short),
-        explain: is_explained.then(|| explanation_of(&result.work)),
+        explain: is_explained.then(|| explanation_of(&result.work, fetches)),
         has_more: result.has_more,
         matched: result.matched,
         nothing,

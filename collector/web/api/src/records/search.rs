@@ -163,7 +163,8 @@ pub(crate) fn search(
         false => None,
     };
     drop(snapshot);
-    let output = SearchOutput { result, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
+    let output =
+        SearchOutput { result, newest_sequence, is_explained, fetches: guard.fetches(), nothing, lacks: ctx.lacks() };
     render_result(output, as_ndjson, ctx.text(), || ctx.took())
 }
 
@@ -187,16 +188,17 @@ struct SearchOutput {
     newest_sequence: Option<String>,
     lacks: DataGaps,
     is_explained: bool,
+    fetches: executor::Fetches,
     /// Why nothing was found, if requested.
     nothing: Option<Nothing>,
 }
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
 fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
-    let SearchOutput { result, newest_sequence, is_explained, nothing, lacks } = output;
+    let SearchOutput { result, newest_sequence, is_explained, fetches, nothing, lacks } = output;
     SearchSummary {
         cut_short: lacks.with(result.cut_short),
-        explain: is_explained.then(|| explanation_of(&result.work)),
+        explain: is_explained.then(|| explanation_of(&result.work, fetches)),
         matched: result.matched,
         newest_sequence,
         next: result.next.map(|position| position.to_string()),

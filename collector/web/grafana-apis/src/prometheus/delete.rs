@@ -1,9 +1,7 @@
 //! Deletes series: `POST /api/v1/metrics/delete`, and Prometheus' `delete_series` and `clean_tombstones`. Samples are hidden
 //! at once and removed from disk later.
 //!
-//! Other collectors are sent the selectors, and delete their own samples up to the time of the request.
-//!
-//! Always true: a delete covers everything that was acknowledged before it, or names the collectors that still have to apply it. The process log records what was deleted, by whom,
+//! Always true: a delete covers everything that was acknowledged before it. The process log records what was deleted, by whom,
 //! and for which selectors.
 
 use super::error::{PrometheusError, PrometheusErrorBody};
@@ -16,7 +14,6 @@ use api_core::access::Access;
 use api_core::changes::{read_delete_params, wait_until_stored};
 use api_core::json::milliseconds;
 use api_core::params::{TextOrNumber, parse_range, text_or_number};
-use api_core::peers::PeerDelete;
 use api_core::query::QUERY_ERRORS;
 use api_core::state::{QueryState, Routes};
 use api_types::delete::SeriesDeleteResponse;
@@ -24,9 +21,9 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use basics::{ErrorClass, TenantId, TenantName, error_chain};
+use basics::{ErrorClass, TenantId, error_chain};
 use executor::QueryGuard;
-use metric_store::{FreezeNow, MetricStoreError, SeriesDelete, stored_hash};
+use metric_store::{FreezeNow, MetricStoreError, SeriesDelete};
 use model::{LabelSet, QueryWatch, SeriesSelection, TimeRange};
 use record_store::StoreError;
 use schemars::JsonSchema;
@@ -63,13 +60,6 @@ struct SeriesDeleteParams {
     dry_run: bool,
 }
 
-/// Who asks for a delete, for the process log.
-struct Requester {
-    tenant: TenantName,
-    caller: String,
-    peer: String,
-}
-
 /// A delete as the caller wrote it.
 #[derive(Clone)]
 struct Deletion {
@@ -77,10 +67,6 @@ struct Deletion {
     /// Both ends included.
     range_ms: (i64, i64),
     dry_run: bool,
-    /// Another collector has sent it, so only the own series are searched.
-    is_of_peer: bool,
-    /// The series that the other collector has found, to be deleted without a search.
-    found: Option<Vec<u128>>,
 }
 
 /// The series that match, and the notes for the caller.
@@ -116,10 +102,7 @@ pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
             };
             let summary = "Prometheus: deletes the samples of series";
             let delete = operation("delete_series", "delete_prometheus_series", summary)
-                .json::<Success<()>>(
-                    200,
-                    "Done, with warnings about names that are not stored, or collectors that are behind.",
-                )
+                .json::<Success<()>>(200, "Done, with warnings about names that are not stored.")
                 .json::<PrometheusErrorBody>(
                     400,
                     "A parameter is invalid, or the selector matches only computed series.",
@@ -148,9 +131,8 @@ async fn by_post(
         false => TimeRange::ALL,
     };
     let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
-    let deletion =
-        Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false, found: None };
-    let ((series, notes), pending) = run(&state, &access, deletion).await?;
+    let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run };
+    let (series, notes) = run(&state, &access, deletion).await?;
     let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     Ok(Json(SeriesDeleteResponse {
         deleted: if dry_run { 0 } else { series.len() },
@@ -158,7 +140,6 @@ async fn by_post(
         examples: series.iter().take(DELETE_EXAMPLES_MAX).map(texts).collect(),
         matched: series.len(),
         notes,
-        pending,
         took_ms: milliseconds(state.query.clock.monotonic().saturating_sub(started)),
     }))
 }
@@ -174,18 +155,11 @@ async fn delete_series(
     if selectors.is_empty() {
         return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
     }
-    let deletion = Deletion {
-        selectors,
-        range_ms: params.range(state.query.clock.now())?,
-        dry_run: false,
-        is_of_peer: false,
-        found: None,
-    };
-    let ((series, mut notes), pending) = run(&state, &access, deletion).await?;
+    let deletion = Deletion { selectors, range_ms: params.range(state.query.clock.now())?, dry_run: false };
+    let (series, notes) = run(&state, &access, deletion).await?;
     if series.is_empty() && !notes.is_empty() {
         return Err(PrometheusError::parameter("match[]", notes.join("; ")));
     }
-    notes.extend(pending.iter().map(|name| format!("collector {name} has not applied the delete yet")));
     match notes.is_empty() {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
         false => Ok(Json(Success::of(()).warning(notes)).into_response()),
@@ -207,56 +181,19 @@ async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> 
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Deletes here and at all other collectors. Also returns those that have not applied it yet.
-async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<(Matched, Vec<String>), ApiError> {
-    let now_ms = state.query.clock.now().0.div_euclid(1_000_000);
+async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<Matched, ApiError> {
+    wait_until_stored(&state.backup, &state.backup.target()).await?;
     if !deletion.dry_run {
-        state.query.require_writable()?;
-        // The delete is sent only to the collectors that have a replica here.
-        let (lacks, owners) = (state.query.lacks(TimeRange::ALL), state.query.store.replicas().all());
-        let is_known = |name: &str| owners.iter().any(|(peer, _)| *peer.name == *name);
-        if !lacks.0.iter().all(|missing| missing.collector.as_deref().is_some_and(is_known)) {
-            let message = "no samples were deleted: the other collectors are not known yet; try again when the bucket is \
-                 reachable";
-            return Err(ApiError::new(ErrorClass::Unavailable, message));
+        state.query.prepare_delete().await;
+        if let Some(why) = state.query.lacks(TimeRange::ALL).text() {
+            return Err(ApiError::new(
+                ErrorClass::Unavailable,
+                format!("no samples were deleted: {why}; try again when it is back"),
+            ));
         }
     }
-    wait_until_stored(&state.backup, &state.backup.target()).await?;
     access.require_still(Scope::Admin)?;
-    let tenant = access.tenant().clone();
-    let requester = Requester { tenant, caller: access.name().to_owned(), peer: access.peer().to_string() };
-    let (matched, hashes) = run_here(state, requester, deletion.clone()).await?;
-    // An owner may apply it much later, and must then keep what it has received since.
-    let Deletion { selectors, range_ms: (first_ms, last_ms), dry_run, .. } = deletion;
-    let delete = PeerDelete::Series { selectors, range_ms: (first_ms, last_ms.min(now_ms)), hashes };
-    let owners = state.query.store.replicas().all();
-    let deletes = owners.iter().filter(|_| !dry_run).map(|(peer, _)| (peer.clone(), delete.clone())).collect();
-    Ok((matched, state.query.delete_at_peers(access.tenant(), deletes).await?))
-}
-
-/// Applies the delete that another collector has sent: to the series that it has `found`, or else to all that match.
-pub async fn delete_for_peer(
-    state: &GrafanaState,
-    tenant: &TenantName,
-    selectors: Vec<String>,
-    range_ms: (i64, i64),
-    found: Option<Vec<u128>>,
-) -> Result<(), ApiError> {
-    wait_until_stored(&state.backup, &state.backup.target()).await?;
-    let requester =
-        Requester { tenant: tenant.clone(), caller: "another collector".to_owned(), peer: "bucket".to_owned() };
-    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false, is_of_peer: true, found })
-        .await
-        .map(drop)
-}
-
-/// Also returns the hashes of the series, if other collectors need them.
-async fn run_here(
-    state: &GrafanaState,
-    requester: Requester,
-    deletion: Deletion,
-) -> Result<(Matched, Vec<u128>), ApiError> {
-    let Requester { tenant: tenant_name, caller, peer } = requester;
+    let (tenant_name, caller, peer) = (access.tenant().clone(), access.name().to_owned(), access.peer().to_string());
     let (shared, tenant, name) =
         (state.query.clone(), state.query.ingest.tenants().find(&tenant_name), tenant_name.to_string());
     let is_dry_run = deletion.dry_run;
@@ -269,15 +206,14 @@ async fn run_here(
         };
         let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &failed)?;
         if !is_dry_run {
-            let (tenant, series) = (name.as_str(), deletion.found.as_ref().map_or(series.len(), Vec::len));
+            let (tenant, series) = (name.as_str(), series.len());
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
-        let is_sent_on = !is_dry_run && !deletion.is_of_peer && shared.peers.is_some();
-        let hashes = series.iter().filter(|_| is_sent_on).map(stored_hash).collect();
-        Ok::<_, PrometheusError>(((series, notes), hashes))
+        Ok::<_, PrometheusError>((series, notes))
     };
     let matched = state.query.pool.run(state.query.pool.job_spec(&tenant_name), work).await?;
     if !is_dry_run {
+        state.query.finish_delete().await;
         (state.on_series_deleted)(&tenant_name);
     }
     Ok(matched)
@@ -296,17 +232,11 @@ impl Deletion {
         with_series(state, tenant, |source| {
             for matchers in promql::matchers(self.selectors.iter().map(String::as_str), watch)? {
                 let written = SeriesSelection { matchers, first_ms, last_ms };
-                let selection = match source.stored_names(&written, watch) {
-                    // The selectors then only pick the newest values to drop.
-                    Err(_) if self.found.is_some() => written,
-                    stored => stored?,
-                };
-                if !self.is_of_peer {
-                    for (name, histogram) in source.series.histograms_behind(&selection, watch)? {
-                        notes.push(format!(
-                            "{name} is not stored but computed from a native histogram; to remove it, delete {histogram}"
-                        ));
-                    }
+                let selection = source.stored_names(&written, watch)?;
+                for (name, histogram) in source.series.histograms_behind(&selection, watch)? {
+                    notes.push(format!(
+                        "{name} is not stored but computed from a native histogram; to remove it, delete {histogram}"
+                    ));
                 }
                 selectors.push(selection.matchers);
             }
@@ -325,19 +255,13 @@ impl Deletion {
         };
         let between_writes =
             |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
-        let deleted = match &self.found {
-            Some(hashes) => {
-                store.delete_by_hashes(hashes.clone(), &delete, now, &between_writes, watch).map(|()| BTreeSet::new())
-            }
-            None if self.is_of_peer => store.delete_own(&delete, now, &between_writes, watch),
-            None => store.delete(&delete, now, &between_writes, watch),
-        };
-        Ok((deleted.map_err(failed)?, notes))
+        Ok((store.delete(&delete, now, &between_writes, watch).map_err(failed)?, notes))
     }
 }
 
 fn refused(error: &MetricStoreError) -> PrometheusError {
     let (class, why) = match error {
+        MetricStoreError::External(class, why) => return PrometheusError::new(*class, why.clone()),
         MetricStoreError::Search(_) => (error.class(), error.to_string()),
         MetricStoreError::Store(StoreError::TooManyDeleted { limit, .. }) => {
             (error.class(), format!("more than {limit} series match; use narrower selectors"))
@@ -347,7 +271,7 @@ fn refused(error: &MetricStoreError) -> PrometheusError {
             "too many deleted series are waiting to be removed from disk; try again in a minute".to_owned(),
         ),
         // Their messages contain file paths.
-        MetricStoreError::Store(_) | MetricStoreError::Newest { .. } | MetricStoreError::Changes => (
+        MetricStoreError::Store(_) | MetricStoreError::Newest { .. } => (
             ErrorClass::Unavailable,
             "the delete could not be written to disk; see the server log for details".to_owned(),
         ),

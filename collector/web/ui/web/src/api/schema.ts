@@ -424,30 +424,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The collectors that share the bucket */
+        /** The collectors that share the storage */
         get: operations["list_collectors"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/collectors/adopt": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Adopts a collector that has left
-         * @description This collector then seals, expires and deletes the other one's data, also after restarts. A collector that has not stopped cleanly is first watched for up to 15 seconds. `outrigger data adopt NAME --url URL` calls this.
-         */
-        post: operations["adopt_collector"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2923,25 +2903,6 @@ export interface components {
             /** Format: date-time */
             until: string;
         };
-        Adoption: {
-            /**
-             * Format: uint64
-             * @description Log objects that could not be read. Only with `force`.
-             */
-            lost_objects: number;
-            /**
-             * Format: date-time
-             * @description Data that the collector acknowledged from this time on may be lost. Null if nothing was lost.
-             */
-            lost_since: string | null;
-            /** Format: uint64 */
-            parts: number;
-            /**
-             * Format: uint64
-             * @description Requests that were not in parts yet.
-             */
-            requests: number;
-        };
         /** @description One problem of one sender. */
         Advice: {
             /**
@@ -3122,6 +3083,20 @@ export interface components {
             /** @description Up to five selectors that matched no series in the whole range. */
             unmatched: string[];
         };
+        /** @description What was fetched from ClickHouse: records, or counts of them. */
+        ClickHouseReads: {
+            /** Format: uint64 */
+            bytes: number;
+            /** Format: uint64 */
+            rows: number;
+            /** @description The first 24 distinct statements. */
+            sql: components["schemas"]["SqlStatement"][];
+            /**
+             * Format: uint64
+             * @description How many statements were run.
+             */
+            statements: number;
+        };
         ClockSkew: {
             /** @description Such as "the clock of stock is 5 s behind". */
             message: string;
@@ -3132,46 +3107,26 @@ export interface components {
             offset_nano: number;
             service: string;
         };
-        /** @description With the admin scope, the totals cover all tenants; otherwise only the caller's logs and spans. */
         Collector: {
-            /**
-             * Format: uint64
-             * @description The total size of its parts.
-             */
-            bytes: number;
-            /** @description Query results are missing some of its data. */
-            is_missing: boolean;
             is_self: boolean;
-            /**
-             * Format: date-time
-             * @description When it last wrote to the bucket, by its own clock. Null for this collector, and when nothing of it was read.
-             */
-            last_heard: string | null;
             name: string;
-            /** Format: uint64 */
-            parts: number;
-            /** @description Why it is behind or incomplete. Requires the admin scope. */
+            /** @description Why it is behind, if that is known. Requires the admin scope. */
             problem?: string;
             /**
-             * Format: uint64
-             * @description Log records and spans, including those that are not in parts yet.
-             */
-            records: number;
-            /** @description The signals (`logs`, `spans`, `metrics`) for which it has data in the caller's tenant. */
-            signals: string[];
-            /**
-             * @description `stopped`: shut down cleanly. `silent`: stopped writing without a clean shutdown. `behind`: this process has not caught
-             *     up with it, or cannot read the bucket. `incomplete`: some of its earlier data is missing from the bucket, or unreadable.
+             * @description `stopped`: shut down cleanly. `behind`: its data is overdue, or cannot be read.
              * @enum {string}
              */
-            state: "live" | "stopped" | "silent" | "behind" | "incomplete";
+            state: "live" | "stopped" | "behind";
+            /**
+             * Format: date-time
+             * @description The shared storage has what it acknowledged until this time, by its own clock. Null if that is unknown, or it has stopped.
+             */
+            stored_until: string | null;
         };
         Collectors: {
-            /** @description This collector first, then the others by name. */
+            /** @description Those that store in the same ClickHouse or, for a read-only process, in the bucket. Otherwise empty. */
             collectors: components["schemas"]["Collector"][];
-            /** @description False without `collector.bucket`; the list is then empty. */
-            has_bucket: boolean;
-            /** @description This process only reads the bucket, and is not in the list. */
+            /** @description This process only reads the sealed parts in a bucket, and is not in the list. */
             is_read_only: boolean;
         };
         Compared: {
@@ -3272,8 +3227,6 @@ export interface components {
              * @description The time of the oldest match.
              */
             oldest: string | null;
-            /** @description The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none. */
-            pending?: string[];
             /** Format: double */
             took_ms: number;
         };
@@ -3487,6 +3440,8 @@ export interface components {
              */
             batches_in_memory: number;
             bytes_read: components["schemas"]["BytesRead"];
+            /** @description Absent if nothing was read from ClickHouse. */
+            clickhouse?: components["schemas"]["ClickHouseReads"];
             parts: components["schemas"]["PartCounts"];
             row_groups: components["schemas"]["RowGroupCounts"];
         };
@@ -5150,8 +5105,6 @@ export interface components {
             matched: number;
             /** @description Names that match but are not stored, each with the series to delete instead. */
             notes: string[];
-            /** @description The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none. */
-            pending?: string[];
             /** Format: double */
             took_ms: number;
         };
@@ -5675,6 +5628,15 @@ export interface components {
             span_id?: string;
             trace_id?: string;
             trace_state?: string;
+        };
+        SqlStatement: {
+            /**
+             * Format: uint64
+             * @description The rows that it returned, in all its runs.
+             */
+            rows: number;
+            /** @description With placeholders for its values. */
+            sql: string;
         };
         StackFrame: {
             file: string;
@@ -6360,7 +6322,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            /** @description Done, with warnings about names that are not stored. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6420,7 +6382,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            /** @description Done, with warnings about names that are not stored. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6914,7 +6876,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The collectors, with their state and stored data. */
+            /** @description The collectors, with their state. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6925,45 +6887,6 @@ export interface operations {
             };
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
-            503: components["responses"]["Error"];
-        };
-    };
-    adopt_collector: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /**
-                     * @description Adopts the collector even if it is running, has a longer retention, or has unpublished or unreadable data.
-                     * @default false
-                     */
-                    force?: boolean;
-                    /** @description The name of the collector in the bucket. */
-                    name: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The collector is adopted. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Adoption"];
-                };
-            };
-            400: components["responses"]["Error"];
-            401: components["responses"]["Error"];
-            403: components["responses"]["Error"];
-            404: components["responses"]["Error"];
-            413: components["responses"]["Error"];
-            503: components["responses"]["Error"];
         };
     };
     compare_service_summaries: {
@@ -13208,7 +13131,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            /** @description Done, with warnings about names that are not stored. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13268,7 +13191,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Done, with warnings about names that are not stored, or collectors that are behind. */
+            /** @description Done, with warnings about names that are not stored. */
             200: {
                 headers: {
                     [name: string]: unknown;

@@ -17,19 +17,19 @@ const KOREAN: [english: string, korean: string][] = [
     'slowest cannot be combined with another selection; put conditions in q',
     '가장 느린 스팬은 다른 선택 조건과 함께 쓸 수 없습니다. 조건은 검색식에 넣으세요',
   ],
-  // A bucket
+  // A bucket or ClickHouse
   [
     'this process is read-only; send changes and telemetry to a collector',
     '이 프로세스는 읽기 전용입니다. 변경과 텔레메트리는 컬렉터로 보내세요',
   ],
   ['this process is read-only; make the change on a collector', '이 프로세스는 읽기 전용입니다. 컬렉터에서 변경하세요'],
   [
-    'the bucket is not responding, so the change may not have been saved; try again',
-    '버킷이 응답하지 않아 변경 사항이 저장되지 않았을 수 있습니다. 다시 시도하세요',
+    'the shared storage is not responding, so the change may not have been saved; try again',
+    '공유 저장소가 응답하지 않아 변경 사항이 저장되지 않았을 수 있습니다. 다시 시도하세요',
   ],
   [
-    'cannot read the shared entries in the bucket; check that all collectors run the same version',
-    '버킷에 있는 공유 항목을 읽을 수 없습니다. 모든 컬렉터의 버전이 같은지 확인하세요',
+    'cannot read the shared entries; check that all collectors run the same version',
+    '공유 항목을 읽을 수 없습니다. 모든 컬렉터의 버전이 같은지 확인하세요',
   ],
   [
     "this collector's rule files differ from those of the collector that evaluates rules; use the same files on all collectors",

@@ -1,5 +1,4 @@
-// The collectors that share the bucket: how each is, and what it has.
-import { bytes, count } from '../../frame/figures';
+// The collectors of one ClickHouse or bucket, and how far each has stored its data.
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
 import type { Collectors } from '../../components/collectors';
@@ -8,32 +7,18 @@ const text = texts({
   en: {
     collector: 'Collector',
     state: 'State',
-    heard: 'Last seen',
-    records: 'Records',
-    parts: 'Parts',
-    size: 'Size',
+    stored: 'Stored until',
     own: 'this collector',
     lacks: 'results may be missing some of its data',
-    silent: 'Restart it, or have another collector adopt its data:',
-    states: {
-      live: 'running',
-      stopped: 'stopped',
-      silent: 'not responding',
-      behind: 'catching up',
-      incomplete: 'incomplete',
-    },
+    states: { live: 'running', stopped: 'stopped', behind: 'behind' },
   },
   ko: {
     collector: '컬렉터',
     state: '상태',
-    heard: '마지막 확인',
-    records: '레코드',
-    parts: '파트',
-    size: '크기',
+    stored: '저장 완료 시각',
     own: '현재 컬렉터',
     lacks: '일부 데이터가 결과에서 빠질 수 있음',
-    silent: '재시작하거나 다른 컬렉터로 데이터를 인계하세요:',
-    states: { live: '실행 중', stopped: '중지됨', silent: '응답 없음', behind: '동기화 중', incomplete: '불완전' },
+    states: { live: '실행 중', stopped: '중지됨', behind: '지연됨' },
   },
 });
 
@@ -43,7 +28,7 @@ export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
       <table class="ledger">
         <thead>
           <tr>
-            {[text().collector, text().state, text().heard, text().records, text().parts, text().size].map((name) => (
+            {[text().collector, text().state, text().stored].map((name) => (
               <th key={name} scope="col">
                 {name}
               </th>
@@ -56,31 +41,21 @@ export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
               <th scope="row" title={one.name}>
                 {one.name}
               </th>
-              <td class={one.is_missing ? 'bad' : undefined}>
+              <td class={one.state === 'behind' ? 'bad' : undefined}>
                 {text().states[one.state]}
                 {one.is_self && `, ${text().own}`}
-                {one.is_missing && `, ${text().lacks}`}
+                {one.state === 'behind' && `, ${text().lacks}`}
               </td>
-              <td>{one.last_heard ? dateTime(Date.parse(one.last_heard)) : '–'}</td>
-              <td>
-                <b>{count(one.records)}</b>
-              </td>
-              <td>{count(one.parts)}</td>
-              <td>{bytes(one.bytes)}</td>
+              <td>{one.stored_until ? dateTime(Date.parse(one.stored_until)) : '–'}</td>
             </tr>
           ))}
         </tbody>
       </table>
       {collectors.map(
         (one) =>
-          (one.problem || one.state === 'silent') && (
+          one.problem && (
             <p key={one.name}>
-              <b>{one.name}</b>{' '}
-              {one.problem ?? (
-                <>
-                  {text().silent} <code>outrigger data adopt {one.name} --url URL</code>
-                </>
-              )}
+              <b>{one.name}</b> {one.problem}
             </p>
           ),
       )}

@@ -126,20 +126,20 @@ const text = texts({
 export default function Ingest() {
   useTitle(text().title);
   const { value, error, again } = useLoad('ledger', async (signal) => {
-    const [received, refused, bucket, targets] = await Promise.all([
+    const [received, refused, shared, targets] = await Promise.all([
       ledger(signal),
       refusedRequests(signal),
       collectors(signal),
       get('/api/v1/targets', {}, signal),
     ]);
-    return { ...received, refused, bucket, targets: targets.data };
+    return { ...received, refused, shared, targets: targets.data };
   });
   useEffect(() => {
     const next = setTimeout(again, LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
-  if (value.bucket.is_read_only) {
+  if (value.shared.is_read_only) {
     return (
       <>
         <div class="finding">
@@ -147,7 +147,7 @@ export default function Ingest() {
           <p>{text().readOnlyWhy}</p>
         </div>
         {error && <ErrorNotice error={error} again={again} />}
-        <CollectorTable collectors={value.bucket.collectors} />
+        <CollectorTable collectors={value.shared.collectors} />
         <Advice />
         <Senders isReadOnly />
       </>
@@ -166,7 +166,7 @@ export default function Ingest() {
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
       <Accounts accounts={value.accounts} />
       <Protocols accounts={value.accounts} />
-      {value.bucket.has_bucket && <CollectorTable collectors={value.bucket.collectors} />}
+      {value.shared.collectors.length > 0 && <CollectorTable collectors={value.shared.collectors} />}
       {causes.length > 0 && (
         <section class="refusals">
           <h2>

@@ -57,21 +57,21 @@ export default function Welcome() {
   useTitle(text().title);
   const addresses = useLoad('endpoints', endpoints);
   const state = useLoad('received', async (signal) => {
-    const [received, refused, bucket] = await Promise.all([
+    const [received, refused, shared] = await Promise.all([
       ledger(signal),
       refusedRequests(signal),
       collectors(signal),
     ]);
-    return { ledger: received, refused, bucket, at: Date.now() };
+    return { ledger: received, refused, shared, at: Date.now() };
   });
   const sums = state.value ? receivedOf(state.value.ledger) : new Map<string, number>();
-  const ofAll = state.value ? withOthers(sums, state.value.bucket) : sums;
+  const ofAll = state.value ? withOthers(sums, state.value.shared) : sums;
   const total = [...ofAll.values()].reduce((all, one) => all + one, 0);
   // If the store already has records, the user came for the settings, not for the first record.
   const isEmpty = useRef<boolean | null>(null);
   if (state.value) isEmpty.current ??= total === 0;
   useEffect(() => {
-    if (state.value?.bucket.is_read_only) {
+    if (state.value?.shared.is_read_only) {
       go(href('/ingest'), 'replace');
       return undefined;
     }

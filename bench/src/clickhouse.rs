@@ -1,0 +1,123 @@
+//! `bench clickhouse`: collectors on real ClickHouse servers, which `cargo xtask test clickhouse` installs.
+//!
+//! Always true: a wrong count ends the run as failed. A figure that misses its goal does not.
+//!
+//! Start at [`run`]. `writing.rs` and `reading.rs` have the figures.
+
+mod reading;
+mod writing;
+
+use crate::bucket::start;
+use crate::process::cpu_of;
+use crate::report::{Report, scratch_dir};
+use clap::{Parser, ValueEnum};
+use std::io;
+use std::process::Command;
+use std::time::Duration;
+use tempfile::TempDir;
+use testkit::clickhouse::{CLUSTER, ClickHouse};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+
+/// What can be measured alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Figure {
+    /// Processor time and memory of each of six collectors, over those of one.
+    Scale,
+    /// Processor time and bytes of ClickHouse, over those of plain inserts.
+    Insert,
+    /// The time until another collector finds a record.
+    Seen,
+    /// What the first page fetches from three shards, and how evenly they share a scan.
+    Page,
+}
+
+/// The settings of a run.
+#[derive(Debug, Clone, Parser)]
+pub struct ClickHouseSettings {
+    /// What is measured, in this order.
+    #[arg(value_enum, default_values_t = Figure::value_variants().to_vec())]
+    pub figures: Vec<Figure>,
+    /// Spans in the hour of `page`, approximately.
+    #[arg(long, default_value_t = 5_000_000)]
+    pub spans: u64,
+}
+
+/// What a run has found so far.
+struct Run {
+    report: Report,
+    figures: Vec<(&'static str, String)>,
+}
+
+/// Empty servers with their tables, and the directories of their collectors.
+struct Servers {
+    clickhouse: ClickHouse,
+    dir: TempDir,
+}
+
+/// Measures the figures that are wanted, and prints each with its goal.
+pub fn run(settings: &ClickHouseSettings) -> io::Result<()> {
+    let mut run = Run { report: Report::begin("clickhouse", scratch_dir()?.path()), figures: Vec::new() };
+    for figure in &settings.figures {
+        match figure {
+            Figure::Scale => writing::scale(&mut run),
+            Figure::Insert => writing::insert(&mut run),
+            Figure::Seen => reading::seen(&mut run),
+            Figure::Page => reading::page(&mut run, settings.spans),
+        }?;
+    }
+    run.report.end(&run.figures, 0)
+}
+
+impl Run {
+    /// Prints a figure beside its goal, and keeps it for the end.
+    fn put(&mut self, name: &'static str, value: f64, goal: f64) {
+        self.report.line(&format!("{name}: {value:.2}, goal {goal}: {}", if value <= goal { "met" } else { "MISSED" }));
+        self.figures.push((name, format!("{value:.2}")));
+    }
+}
+
+impl Servers {
+    fn start(shards: usize) -> io::Result<Servers> {
+        let dir = scratch_dir()?;
+        let clickhouse = ClickHouse::start(dir.path(), shards)?;
+        let mut command = Command::new(binary_path());
+        command.args(["data", "clickhouse-schema"]).args(["--cluster", CLUSTER].into_iter().filter(|_| shards > 1));
+        let schema = String::from_utf8(command.output()?.stdout).map_err(io::Error::other)?;
+        for node in &clickhouse.nodes {
+            schema.split_terminator(";\n").try_for_each(|sql| node.sql(sql).map(drop))?;
+        }
+        Ok(Servers { clickhouse, dir })
+    }
+
+    fn collector(&self, number: usize) -> io::Result<OutriggerProcess> {
+        let (dir, nodes) = (self.dir.path().join(format!("collector-{number}")), &self.clickhouse.nodes);
+        std::fs::create_dir_all(&dir)?;
+        let url = nodes[number % nodes.len()].url();
+        let collector_yaml = format!("  clickhouse: {{ url: \"{url}\" }}\n  query: {{ timeout: 5m }}\n");
+        start(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(&dir) })
+    }
+
+    /// The processor time of each server so far.
+    fn cpu(&self) -> io::Result<Vec<Duration>> {
+        self.clickhouse.nodes.iter().filter_map(|node| node.id()).map(cpu_of).collect()
+    }
+
+    fn number(&self, sql: &str) -> io::Result<f64> {
+        self.clickhouse.nodes[0].sql(sql)?.parse().map_err(io::Error::other)
+    }
+
+    /// Waits until no server has merged for two seconds.
+    fn settle(&self) -> io::Result<()> {
+        let mut calm = 0;
+        let is_calm = || {
+            let merges = self
+                .clickhouse
+                .nodes
+                .iter()
+                .map(|node| node.sql("SELECT count() FROM system.merges WHERE elapsed > 0.2"));
+            calm = if merges.collect::<io::Result<Vec<_>>>()?.iter().all(|count| count == "0") { calm + 1 } else { 0 };
+            Ok(calm > 4)
+        };
+        crate::bucket::wait_until("the merges are over", Duration::from_millis(500), is_calm).map(drop)
+    }
+}

@@ -1,0 +1,119 @@
+use super::*;
+use basics::Timestamp;
+use parking_lot::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use tokio::runtime::Runtime;
+
+#[derive(Default)]
+struct Seconds(AtomicU64);
+
+impl Clock for Seconds {
+    fn now(&self) -> Timestamp {
+        Timestamp(0)
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::from_secs(self.0.load(Ordering::Relaxed))
+    }
+}
+
+impl Seconds {
+    fn pass(&self, time: Duration) {
+        self.0.fetch_add(time.as_secs(), Ordering::Relaxed);
+    }
+}
+
+/// A document in memory, and what one collector knows of it. The suite `clickhouse` has the real one.
+#[derive(Clone, Default)]
+struct Shared {
+    stored: Arc<Mutex<(u64, Option<Bytes>)>>,
+    is_away: Arc<Mutex<bool>>,
+    known: (u64, Option<Bytes>),
+}
+
+impl LeaseDocument for Shared {
+    fn newest(&self) -> (u64, Option<&Bytes>) {
+        (self.known.0, self.known.1.as_ref())
+    }
+
+    async fn refresh(&mut self) -> Result<(), String> {
+        if *self.is_away.lock() {
+            return Err("away".to_owned());
+        }
+        self.known = self.stored.lock().clone();
+        Ok(())
+    }
+
+    async fn try_write(&mut self, content: Bytes) -> Result<bool, String> {
+        let mut stored = self.stored.lock();
+        let is_first = stored.0 == self.known.0;
+        if is_first {
+            *stored = (stored.0 + 1, Some(content));
+            self.known = stored.clone();
+        }
+        Ok(is_first)
+    }
+}
+
+struct Contender(Lease, LeaseRenewer<Shared>, Runtime);
+
+impl Contender {
+    fn new(store: &Shared, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
+        let runtime = Runtime::new().unwrap();
+        let (lease, renewer) = runtime.block_on(async { Lease::new(store.clone(), CollectorId(id), clock.clone()) });
+        lease.set_need(Need::Rank(rank));
+        Contender(lease, renewer, runtime)
+    }
+
+    fn step(&mut self) -> (Role, Option<Bytes>) {
+        self.2.block_on(self.1.step());
+        self.0.poll()
+    }
+}
+
+#[test]
+fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not() {
+    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    assert_eq!(a.step(), (Role::Holder, None));
+    a.0.publish("of a".into());
+    for _ in 0..4 {
+        clock.pass(EXPIRY / 2);
+        assert_eq!([a.step(), b.step()], [(Role::Holder, None), (Role::Follower, Some("of a".into()))]);
+    }
+    assert_eq!([a.0.other_holder(), b.0.other_holder()], [None, Some(CollectorId(1))]);
+    clock.pass(EXPIRY);
+    assert_eq!(b.step(), (Role::Holder, None));
+    assert_eq!(b.0.other_holder(), None);
+    a.0.publish("stale".into());
+    assert_eq!(a.step(), (Role::Follower, Some("of a".into())));
+    assert!(!a.0.confirm());
+}
+
+#[test]
+fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
+    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    a.step();
+    a.0.publish("last".into());
+    let Contender(lease, renewer, runtime) = a;
+    drop(lease);
+    runtime.block_on(renewer.run());
+    assert_eq!(b.step(), (Role::Holder, Some("last".into())));
+    assert_eq!(Contender::new(&store, 2, 0, &clock).step(), (Role::Holder, None));
+    assert_eq!(Contender::new(&store, 3, 0, &clock).step().0, Role::Follower);
+    assert_eq!(Contender::new(&store, 4, 1, &clock).step().0, Role::Holder);
+}
+
+#[test]
+fn all_do_the_job_while_the_database_is_away_and_the_holder_alone_afterwards() {
+    let (store, clock) = (Shared::default(), Arc::<Seconds>::default());
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    assert_eq!([a.step().0, b.step().0], [Role::Holder, Role::Follower]);
+    *store.is_away.lock() = true;
+    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::Follower]);
+    clock.pass(EXPIRY);
+    assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::CutOff]);
+    *store.is_away.lock() = false;
+    assert_eq!([b.step().0, a.step().0, b.step().0], [Role::CutOff, Role::Holder, Role::Follower]);
+}

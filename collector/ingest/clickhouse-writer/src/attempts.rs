@@ -1,0 +1,101 @@
+//! What the writers of all signals share: their figures, and how they retry.
+
+use crate::error::WriterError;
+use crate::limits::{LOG_INTERVAL, RETRY_PAUSE};
+use basics::{Timestamp, error_chain};
+use clickhouse_store::{Client, Commit, check_shards, prepare};
+use model::Telemetry;
+use service::Shutdown;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+/// The figures of a writer.
+#[derive(Debug)]
+pub struct WriterStats {
+    /// Its signal.
+    pub signal: Telemetry,
+    /// Records or samples that it has made visible.
+    pub records: AtomicU64,
+    /// Attempts that have failed.
+    pub failures: AtomicU64,
+    /// Requests that it has dropped, because another collector had stored them.
+    pub retries: AtomicU64,
+    pub(crate) complete_until: AtomicI64,
+}
+
+/// The collector stops while ClickHouse fails. What is left stays in the log.
+pub(crate) struct Stopped;
+
+/// The failures of one step.
+pub(crate) struct Attempts<'a> {
+    client: &'a Client,
+    stats: &'a WriterStats,
+    shutdown: &'a Shutdown,
+    pause: Duration,
+    logged: Option<Instant>,
+}
+
+impl WriterStats {
+    pub(crate) fn new(signal: Telemetry, complete_until: Timestamp) -> WriterStats {
+        WriterStats {
+            signal,
+            records: 0.into(),
+            failures: 0.into(),
+            retries: 0.into(),
+            complete_until: complete_until.0.into(),
+        }
+    }
+
+    /// All data that was acknowledged before this time is visible.
+    pub fn complete_until(&self) -> Timestamp {
+        Timestamp(self.complete_until.load(Relaxed))
+    }
+}
+
+impl<'a> Attempts<'a> {
+    pub(crate) fn new(client: &'a Client, stats: &'a WriterStats, shutdown: &'a Shutdown) -> Attempts<'a> {
+        Attempts { client, stats, shutdown, pause: RETRY_PAUSE.0, logged: None }
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.logged.is_some()
+    }
+
+    /// Pauses until all shards answer again. While one is down, each attempt would leave unused rows on the others.
+    pub(crate) async fn wait_after(&mut self, error: WriterError) -> Result<(), Stopped> {
+        let mut error = self.check().await.err().unwrap_or(error);
+        loop {
+            self.pause_after(&error).await?;
+            let Err(next) = self.check().await else { return Ok(()) };
+            error = next;
+        }
+    }
+
+    pub(crate) async fn publish(&mut self, commit: &Commit) -> Result<(), Stopped> {
+        while let Err(error) = commit.publish(self.client).await {
+            self.wait_after(error.into()).await?;
+        }
+        if self.has_failed() {
+            tracing::info!(signal = self.stats.signal.name(), "data is stored in ClickHouse again");
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn pause_after(&mut self, error: &WriterError) -> Result<(), Stopped> {
+        self.stats.failures.fetch_add(1, Relaxed);
+        if self.logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL) {
+            self.logged = Some(Instant::now());
+            let (signal, error) = (self.stats.signal.name(), error_chain(error));
+            tracing::warn!(signal, error, "cannot store data in ClickHouse; it waits in the write-ahead log");
+        }
+        let jittered = self.pause.mul_f64(0.5 + f64::from(service::clock::random_u64().to_le_bytes()[0]) / 512.0);
+        self.pause = (2 * self.pause).min(RETRY_PAUSE.1);
+        timeout_at(Instant::now() + jittered, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))
+    }
+
+    async fn check(&self) -> Result<(), WriterError> {
+        prepare(self.client).await?;
+        Ok(check_shards(self.client).await?)
+    }
+}

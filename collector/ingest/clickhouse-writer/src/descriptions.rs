@@ -1,0 +1,88 @@
+//! Tells the other collectors what senders said about their metrics here, and learns what they said there.
+
+use crate::limits::{DESCRIPTIONS_INTERVAL, HEARTBEAT_INTERVAL, OVERDUE};
+use crate::sample_writer::MetricSources;
+use basics::{TenantId, TenantName};
+use clickhouse_store::{Client, MetricDescription};
+use live_series::{FamilyView, PeerFamilies};
+use parking_lot::RwLock;
+use pipeline::TenantDirectory;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// The descriptions of metrics by their tenants and names.
+type Known = BTreeMap<TenantName, BTreeMap<Box<str>, FamilyView>>;
+
+/// The descriptions of all collectors. Clones share them.
+#[derive(Clone)]
+pub struct Descriptions {
+    tenants: Arc<TenantDirectory>,
+    known: Arc<RwLock<Known>>,
+}
+
+impl Descriptions {
+    /// None yet.
+    pub fn new(tenants: Arc<TenantDirectory>) -> Descriptions {
+        Descriptions { tenants, known: Arc::default() }
+    }
+
+    /// Exchanges them with ClickHouse every few seconds, until it is dropped. What fails is repeated.
+    pub async fn run(&self, client: &Client, sources: &MetricSources) {
+        let (mut published, mut read_at, mut began) = (HashSet::new(), None::<Instant>, Instant::now());
+        loop {
+            if began.elapsed() >= DESCRIPTIONS_INTERVAL {
+                (published, read_at, began) = (HashSet::new(), None, Instant::now());
+            }
+            let new = tokio::task::block_in_place(|| {
+                self.own(sources).filter(|own| !published.contains(own)).collect::<Vec<_>>()
+            });
+            if MetricDescription::publish(client, &new).await.is_ok() {
+                published.extend(new);
+            }
+            let (now, age_max) =
+                (Instant::now(), read_at.map_or(24 * DESCRIPTIONS_INTERVAL, |at| at.elapsed() + OVERDUE));
+            if let Ok(recent) = MetricDescription::read_recent(client, age_max).await {
+                self.learn(recent, read_at.replace(now).is_none());
+            }
+            tokio::time::sleep(2 * HEARTBEAT_INTERVAL).await;
+        }
+    }
+
+    fn own(&self, sources: &MetricSources) -> impl Iterator<Item = MetricDescription> {
+        let named =
+            sources.fleet.own_families().into_iter().filter_map(|(id, all)| Some((self.tenants.name_of(id)?, all)));
+        named.flat_map(|(tenant, all)| {
+            let described = move |FamilyView { name, kind, unit, help }| MetricDescription {
+                tenant: tenant.clone(),
+                name,
+                kind: kind.into(),
+                unit,
+                help,
+            };
+            all.into_iter().map(described)
+        })
+    }
+
+    fn learn(&self, recent: Vec<MetricDescription>, are_all: bool) {
+        let mut known = self.known.write();
+        known.retain(|_, _| !are_all);
+        for MetricDescription { tenant, name, kind, unit, help } in recent {
+            known.entry(tenant).or_default().insert(name.clone(), FamilyView::new(&name, &kind, &unit, &help));
+        }
+    }
+}
+
+impl PeerFamilies for Descriptions {
+    fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
+        let (name, known) = (self.tenants.name_of(tenant), self.known.read());
+        let all = name.and_then(|name| known.get(&name)).into_iter().flat_map(BTreeMap::values);
+        all.filter(|family| is_wanted(&family.name)).cloned().collect()
+    }
+}
+
+impl std::fmt::Debug for Descriptions {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("Descriptions").finish_non_exhaustive()
+    }
+}

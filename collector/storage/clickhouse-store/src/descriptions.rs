@@ -1,0 +1,51 @@
+//! The types, units and help texts of metrics, which each collector learns from its own senders.
+
+use crate::client::{Client, Shards};
+use crate::error::ClickHouseError;
+use crate::insert::insert_copies;
+use crate::row_binary::{RowReader, RowWriter};
+use crate::statement::{Parameters, Statement};
+use basics::TenantName;
+use service::tenant_file::tenant_named;
+use std::time::Duration;
+
+/// What senders said about a metric. It is kept for a day after it was last published.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct MetricDescription {
+    /// The tenant of the metric.
+    pub tenant: TenantName,
+    /// Its name in Prometheus.
+    pub name: Box<str>,
+    /// Its type in Prometheus.
+    pub kind: Box<str>,
+    /// Its unit.
+    pub unit: Box<str>,
+    /// Its help text.
+    pub help: Box<str>,
+}
+
+impl MetricDescription {
+    /// Replaces the descriptions of these metrics.
+    pub async fn publish(client: &Client, all: &[MetricDescription]) -> Result<(), ClickHouseError> {
+        let mut rows = Vec::new();
+        for MetricDescription { tenant, name, kind, unit, help } in all {
+            [tenant.as_str(), name, kind, unit, help].into_iter().for_each(|text| rows.text(text));
+        }
+        let columns = "tenant String, name String, type String, unit String, help String";
+        if rows.is_empty() { Ok(()) } else { insert_copies(client, "descriptions", (columns, "now(), "), &rows).await }
+    }
+
+    /// The latest one of each metric, among those that were published this recently.
+    pub async fn read_recent(client: &Client, age_max: Duration) -> Result<Vec<MetricDescription>, ClickHouseError> {
+        let mut parameters = Parameters::default();
+        let (table, age) = (client.table("descriptions"), parameters.number("UInt32", age_max.as_secs()));
+        let sql = format!(
+            "SELECT tenant, name, argMax((type, unit, help), seen) FROM {table} WHERE seen >= now() - {age} GROUP BY tenant, name"
+        );
+        let description = |row: &mut RowReader<'_>| {
+            let (tenant, mut text) = (tenant_named(row.text()?)?, || row.text().map(Box::from));
+            Some(MetricDescription { tenant, name: text()?, kind: text()?, unit: text()?, help: text()? })
+        };
+        client.look_up(&Statement { sql, parameters }, Shards::Reachable, description).await
+    }
+}

@@ -1,0 +1,147 @@
+//! Small documents that every collector may read and change. The version with the highest number counts.
+//!
+//! A change inserts the next number with that number as its deduplication token. So of two concurrent changes ClickHouse keeps one,
+//! and the other collector finds that it has lost. All documents are on the first shard, which makes that decision without ClickHouse
+//! Keeper. docs/decisions/0055-shared-state-in-clickhouse.md has the alternatives.
+//!
+//! Start at [`Document::refresh`] and [`Document::try_write`].
+
+use crate::client::{Client, Shards};
+use crate::error::ClickHouseError;
+use crate::insert::compressed;
+use crate::limits::{VERSIONS_AGE_MAX, VERSIONS_KEPT};
+use crate::row_binary::{RowReader, RowWriter};
+use crate::statement::{Parameters, Statement};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// Asks only the shard that has the documents.
+const ON_FIRST_SHARD: &str = "SETTINGS optimize_skip_unused_shards = 1";
+
+/// The documents of a database. Their versions are read together.
+#[derive(Debug, Clone)]
+pub struct Documents {
+    client: Client,
+    newest: Arc<Mutex<Option<Versions>>>,
+}
+
+#[derive(Debug)]
+struct Versions {
+    read_at: Instant,
+    by_name: HashMap<String, u64>,
+}
+
+/// One process's view of a document.
+#[derive(Debug)]
+pub struct Document {
+    all: Documents,
+    name: &'static str,
+    number: u64,
+    content: Option<Bytes>,
+    /// When it was last read or written. Versions that were read before say nothing new.
+    known_at: Option<Instant>,
+}
+
+impl Documents {
+    /// Reads nothing yet.
+    pub fn new(client: Client) -> Documents {
+        Documents { client, newest: Arc::default() }
+    }
+
+    /// A document of which nothing is known yet. Its name has only letters and hyphens.
+    pub fn named(&self, name: &'static str) -> Document {
+        Document { all: self.clone(), name, number: 0, content: None, known_at: None }
+    }
+
+    /// The newest version of a document, as it was read lately and after `since`.
+    async fn newest_of(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
+        let is_fresh = |all: &&Versions| all.read_at.elapsed() < VERSIONS_AGE_MAX && Some(all.read_at) > since;
+        if let Some(all) = self.newest.lock().as_ref().filter(is_fresh) {
+            return Ok(all.by_name.get(name).copied().unwrap_or(0));
+        }
+        let (read_at, table) = (Instant::now(), self.client.table("documents"));
+        let statement = Statement::plain(format!(
+            "SELECT name, max(number) FROM {table} WHERE shard = 0 GROUP BY name {ON_FIRST_SHARD}"
+        ));
+        let rows =
+            self.client.look_up(&statement, Shards::All, |row| Some((row.text()?.to_owned(), row.u64()?))).await?;
+        let by_name = HashMap::from_iter(rows);
+        let newest = by_name.get(name).copied().unwrap_or(0);
+        *self.newest.lock() = Some(Versions { read_at, by_name });
+        Ok(newest)
+    }
+}
+
+impl Document {
+    /// The newest version that is known; 0 for none.
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// Its content.
+    pub fn content(&self) -> Option<&Bytes> {
+        self.content.as_ref()
+    }
+
+    /// Reads the version that another collector has written, unless that was within the last second.
+    pub async fn refresh(&mut self) -> Result<(), ClickHouseError> {
+        if self.all.newest_of(self.name, self.known_at).await? != self.number {
+            let read = |row: &mut RowReader<'_>| Some((row.u64()?, Some(Bytes::copy_from_slice(row.bytes()?))));
+            let newest = self.select("number, content", "ORDER BY number DESC, nonce LIMIT 1", read).await?;
+            (self.number, self.content) = newest.into_iter().next().unwrap_or_default();
+        }
+        self.known_at = Some(Instant::now());
+        Ok(())
+    }
+
+    /// Makes `content` the successor of the known version. False when another was first: refresh, and try again.
+    ///
+    /// # Errors
+    /// The change may have been made all the same.
+    pub async fn try_write(&mut self, content: Bytes) -> Result<bool, ClickHouseError> {
+        let (number, nonce, mut row) = (self.number + 1, service::clock::random_u64(), Vec::new());
+        row.text(self.name);
+        row.extend(number.to_le_bytes());
+        row.push(0);
+        row.extend(nonce.to_le_bytes());
+        row.bytes(&content);
+        let sql = format!("INSERT INTO {} FORMAT RowBinary", self.all.client.table("documents"));
+        // A server that crashed may know a token without its row. The second token is the same for all collectors.
+        for attempt in 0..2 {
+            let token = format!("insert_deduplication_token={}-{number}-{attempt}", self.name);
+            self.all
+                .client
+                .execute_with(&format!("insert_deduplicate=1&{token}"), &sql, Some(compressed(&row)))
+                .await?;
+            let versions =
+                self.select("number, nonce", "ORDER BY number, nonce", |row| Some((row.u64()?, row.u64()?))).await?;
+            self.known_at = Some(Instant::now());
+            // A process that slept may find its token forgotten.
+            if versions.last().is_some_and(|(newest, _)| *newest >= number + VERSIONS_KEPT) {
+                return Ok(false);
+            }
+            if let Some((_, winner)) = versions.iter().find(|(other, _)| *other == number) {
+                if *winner == nonce {
+                    (self.number, self.content) = (number, Some(content));
+                }
+                return Ok(*winner == nonce);
+            }
+        }
+        Err(ClickHouseError::Malformed("it lacks a document that was just written"))
+    }
+
+    async fn select<T>(
+        &self,
+        columns: &str,
+        order: &str,
+        row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
+    ) -> Result<Vec<T>, ClickHouseError> {
+        let mut parameters = Parameters::default();
+        let (table, name) = (self.all.client.table("documents"), parameters.text(self.name));
+        let sql = format!("SELECT {columns} FROM {table} WHERE shard = 0 AND name = {name} {order} {ON_FIRST_SHARD}");
+        self.all.client.look_up(&Statement { sql, parameters }, Shards::All, row).await
+    }
+}

@@ -1,0 +1,324 @@
+//! Has ClickHouse count records in groups, and find how long the longest spans are.
+//!
+//! Each condition that a filter joins by AND is dealt with in one of three ways:
+//! - its SQL is exact;
+//! - its fields tell groups apart, and the scan's own filter judges one record of each group;
+//! - only the records that surely match it are counted, and the scan fetches the others that may.
+//!
+//! Start at [`count`].
+
+use super::families::families;
+use super::records::Pages;
+use crate::client::Shards;
+use crate::condition::{Bound, NONE, Translator, all_of, any_of, fields_of, not};
+use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, PATTERNS_MAX, REQUESTS_PER_PARAMETER_MAX, SPANS_PER_SLOW_TRACE};
+use crate::row_binary::RowReader;
+use crate::rows::{Row, batches_of};
+use crate::schema::read_columns;
+use crate::statement::{Parameters, Statement};
+use basics::Timestamp;
+use model::{AttributeScope, CollectorId, Field, Filter, RecordField, Signal, SpanStatus, TimeRange, ValueKind};
+use record_store::traffic::EXAMPLE_NANOS_MIN;
+use record_store::{
+    CountedBatch, CountedGroup, Counts, ExternalPages, FetchWatch, Grouping, Judge, Longest, SlotCounts, SpanCounts,
+    TimeSlots,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+const NANOS: &str = "toUnixTimestamp64Nano(time)";
+
+/// How the records of a selection are counted.
+struct Plan {
+    /// The columns that tell groups apart.
+    columns: BTreeSet<&'static str>,
+    /// The SQL for the attributes that do.
+    attributes: Option<String>,
+    /// What the record of a group must match.
+    judged: Vec<Filter>,
+    /// The conditions for a record to be counted: those that are exact, and those that leave a rest.
+    exact: String,
+    surely: Option<String>,
+}
+
+pub(super) fn count(pages: &Pages, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts> {
+    let (view, signal) = (&pages.records.view, pages.records.signal);
+    let (plan, mut parameters) =
+        pages.translating(judge, watch, |translator| Plan::of(&pages.filter, grouping, signal, translator));
+    let is_whole =
+        |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.judged.is_empty() && plan.surely.is_none());
+    let plan = plan.filter(|plan| is_whole(plan) && parameters.fit() && plan.surely.as_deref() != Some(NONE))?;
+    let counted = pages.and(all_of([plan.exact.clone()].into_iter().chain(plan.surely.clone())), parameters.clone());
+    let statement = plan.statement(&counted, grouping);
+    let response =
+        view.fetch(&statement, Shards::All, grouping.bytes_max, watch).filter(|response| response.is_whole)?;
+    let read = RowReader(&response.bytes).all(|row| Some((Row::read(row, signal)?, read_group(row)?)));
+    let (rows, mut groups): (Vec<_>, Vec<_>) =
+        read.or_else(|| view.malformed("a group is invalid"))?.into_iter().unzip();
+    watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
+    if rows.len() > GROUPS_MAX {
+        return None;
+    }
+    let rows = Vec::from_iter((0..).zip(rows).map(|(number, row): (u64, Row<'_>)| row.numbered(number)));
+    let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
+    let batches = batches_of(signal, rows.iter(), &|id| streams.get(&id).cloned());
+    let batches = batches.or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
+    let verdicts = judge(&Filter::And(plan.judged), &batches)?;
+    groups.iter_mut().zip(verdicts).filter(|(_, passes)| !passes).for_each(|(group, _)| group.slots.clear());
+    let families = if grouping.spans == SpanCounts::Calls {
+        families(&counted, &groups, grouping.bytes_max, watch)?
+    } else {
+        Vec::new()
+    };
+    let mut rest = Vec::from_iter(plan.surely.map(|surely| not(&surely)));
+    if grouping.spans == SpanCounts::Patterns {
+        rest.extend(newest_of(&mut groups, &mut parameters)?);
+    }
+    let rest = (!rest.is_empty()).then(|| Box::new(pages.and(any_of(rest), parameters)) as Box<dyn ExternalPages>);
+    let mut groups = groups.into_iter();
+    let batches = batches
+        .into_iter()
+        .map(|records| CountedBatch { groups: groups.by_ref().take(records.len()).collect(), records });
+    Some(Counts { batches: batches.collect(), families, rest })
+}
+
+/// Notes the newest record of each group, and returns conditions that select those. `None` if they are too many.
+fn newest_of(groups: &mut [CountedGroup], parameters: &mut Parameters) -> Option<Vec<String>> {
+    let mut sequences: BTreeMap<CollectorId, Vec<u64>> = BTreeMap::new();
+    for group in groups.iter_mut() {
+        let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
+        let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() else { continue };
+        let (collector, sequence) =
+            (CollectorId(u32::try_from(id & u128::from(u64::MAX)).ok()?), u64::try_from(id >> 64).ok()?);
+        group.newest = Some((collector, sequence));
+        sequences.entry(collector).or_default().push(sequence);
+    }
+    let lists = sequences
+        .iter()
+        .flat_map(|(collector, all)| all.chunks(REQUESTS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
+    let conditions = Vec::from_iter(lists.map(|(collector, list)| {
+        format!(
+            "(collector = {} AND sequence IN {})",
+            parameters.number("UInt32", collector),
+            parameters.list("UInt64", list)
+        )
+    }));
+    (groups.len() <= PATTERNS_MAX && parameters.fit()).then_some(conditions)
+}
+
+pub(super) fn keep_longest(
+    pages: &Pages,
+    longest: Longest,
+    judge: Judge<'_>,
+    watch: &dyn FetchWatch,
+) -> Option<(Box<dyn ExternalPages>, u64)> {
+    let (surely, mut parameters) =
+        pages.translating(judge, watch, |translator| translator.translate(&pages.filter, Bound::Surely).sql);
+    if pages.records.signal != Signal::Spans || surely == NONE {
+        return None;
+    }
+    let matches = format!("FROM {} WHERE {}", pages.records.table(), all_of([pages.condition.clone(), surely.clone()]));
+    let (count, durations) = match longest {
+        Longest::Spans(count) => (count, format!("SELECT duration AS longest {matches}")),
+        Longest::Traces(count) => {
+            let spans = parameters.number("UInt64", count.saturating_mul(SPANS_PER_SLOW_TRACE));
+            let spans = format!(
+                "SELECT trace_id, duration {matches} AND notEmpty(trace_id) ORDER BY duration DESC LIMIT {spans}"
+            );
+            (count, format!("SELECT max(duration) AS longest FROM ({spans}) GROUP BY trace_id"))
+        }
+    };
+    let number = |sql: String, parameters: &Parameters| {
+        let statement = Statement { sql, parameters: parameters.clone() };
+        pages
+            .records
+            .view
+            .fetch_rows((&statement, Shards::All), LOOKUP_BYTES_MAX, watch, |row| row.i64())?
+            .first()
+            .copied()
+    };
+    let before = parameters.number("UInt64", count.checked_sub(1)?);
+    let least = number(format!("{durations} ORDER BY longest DESC LIMIT 1 OFFSET {before}"), &parameters)?;
+    let least = parameters.number("Int64", least);
+    let shorter = number(format!("SELECT toInt64(count()) {matches} AND duration < {least}"), &parameters)?;
+    Some((
+        Box::new(pages.and(any_of([format!("duration >= {least}"), not(&surely)]), parameters)),
+        shorter.unsigned_abs(),
+    ))
+}
+
+impl Plan {
+    /// `None` if a field of the grouping cannot tell groups apart.
+    fn of(filter: &Filter, grouping: Grouping<'_>, signal: Signal, translator: &mut Translator<'_>) -> Option<Plan> {
+        let (mut fields, mut judged, mut exact, mut surely) =
+            (Vec::from_iter(grouping.fields), Vec::new(), Vec::new(), Vec::new());
+        for condition in conjuncts(filter) {
+            let (before, own) = (translator.parameters.clone(), fields_of(condition));
+            let translated = translator.translate(condition, Bound::Surely);
+            if translated.is_exact {
+                exact.push(translated.sql);
+            } else if own.iter().all(|field| **field != Field::Body && columns_of(field, signal).is_some()) {
+                translator.parameters = before;
+                fields.extend(own);
+                judged.push(condition.clone());
+            } else {
+                surely.push(translated.sql);
+            }
+        }
+        let (mut columns, mut keys) = (BTreeSet::new(), Vec::new());
+        for field in fields {
+            columns.extend(columns_of(field, signal)?);
+            if let Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) = field {
+                keys.push(&**key);
+                columns.extend(
+                    (matches!(field, Field::Attribute(_)) && translator.may_be_of_streams(key)).then_some("stream"),
+                );
+            }
+        }
+        columns.extend(match grouping.spans {
+            SpanCounts::Plain | SpanCounts::Durations => &[][..],
+            SpanCounts::Classes | SpanCounts::Courses => &["class"],
+            SpanCounts::Calls => &["class", "roles"],
+            SpanCounts::Patterns => &["pattern"],
+        });
+        let attributes = (!keys.is_empty()).then(|| translator.attributes_for(&keys));
+        Some(Plan {
+            columns,
+            attributes,
+            judged,
+            exact: all_of(exact),
+            surely: (!surely.is_empty()).then(|| all_of(surely)),
+        })
+    }
+
+    /// One row for each group: a record, and then what [`read_group`] reads.
+    fn statement(&self, pages: &Pages, grouping: Grouping<'_>) -> Statement {
+        let mut parameters = pages.parameters.clone();
+        let slot = match grouping.slots {
+            TimeSlots::At(starts) => {
+                let is_from = starts.iter().map(|start| format!("({NANOS} >= {})", parameters.number("Int64", start)));
+                Vec::from_iter(is_from.chain(["toInt64(0)".to_owned()])).join(" + ")
+            }
+            TimeSlots::Even { origin, width } => {
+                // The first slot begins before 1970, so that the division rounds down.
+                let first = parameters.number("Int64", origin.rem_euclid(*width) - width);
+                format!("intDiv({NANOS} - {first}, {})", parameters.number("Int64", width))
+            }
+        };
+        let none = "(toInt64(0), toFixedString('', 16))";
+        let (rounded, example) = match grouping.spans {
+            SpanCounts::Plain => ("toInt64(0)".to_owned(), none.to_owned()),
+            SpanCounts::Patterns => {
+                ("toInt64(0)".to_owned(), format!("max(({NANOS}, bitShiftLeft(toUInt128(sequence), 64) + collector))"))
+            }
+            SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => {
+                (bucket_start("duration"), none.to_owned())
+            }
+            SpanCounts::Courses => (
+                "greatest(duration, 4) - greatest(duration, 4) % intDiv(roundToExp2(greatest(duration, 4)), 4)"
+                    .to_owned(),
+                format!(
+                    "maxIf((duration, trace_id), duration >= {EXAMPLE_NANOS_MIN} OR status = {})",
+                    SpanStatus::Error.number()
+                ),
+            ),
+        };
+        let durations = if matches!(grouping.spans, SpanCounts::Plain | SpanCounts::Patterns) {
+            "emptyArrayUInt8()"
+        } else {
+            "groupArray((toInt64(rounded), records))"
+        };
+        // The constant is for a count without any other key.
+        let names = || self.columns.iter().copied().chain(self.attributes.as_ref().map(|_| "entries")).chain(["one"]);
+        let keys = Vec::from_iter(names()).join(", ");
+        let entries = self.attributes.as_ref().map_or_else(String::new, |sql| format!("{sql} AS entries, "));
+        let columns: String = self.columns.iter().map(|column| format!("{column}, ")).collect();
+        let by_duration = format!(
+            "SELECT {columns}{entries}materialize(1) AS one, {slot} AS slot, {rounded} AS rounded, any(stream) AS any_stream, \
+             min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records, {example} AS slowest \
+             FROM {} WHERE {} GROUP BY {keys}, slot, rounded",
+            pages.records.table(),
+            pages.condition
+        );
+        let by_slot = format!(
+            "SELECT {keys}, any(any_stream) AS slot_stream, sum(records) AS slot_records, \
+             (min(first_time), max(last_time), slot_records, {durations}, max(slowest)) AS counts FROM ({by_duration}) GROUP BY {keys}, slot"
+        );
+        let marks = [("class", "String", ""), ("roles", "UInt8", "")];
+        let record = Vec::from_iter(
+            read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| self.value_of(name, kind)),
+        );
+        let sql = format!(
+            "SELECT {}, groupArray(counts) FROM ({by_slot}) GROUP BY {keys} ORDER BY sum(slot_records) DESC LIMIT {}",
+            record.join(", "),
+            GROUPS_MAX + 1
+        );
+        Statement { sql, parameters }
+    }
+
+    /// The SQL for a column of a group's record.
+    fn value_of(&self, column: &str, kind: &str) -> String {
+        match (column, self.attributes.is_some()) {
+            ("stream", _) => "any(slot_stream)".to_owned(),
+            ("attributes", true) => "arrayMap(entry -> (entry.1, entry.2), entries)".to_owned(),
+            ("attribute_kinds", true) => "entries.3".to_owned(),
+            _ if self.columns.contains(column) => column.to_owned(),
+            ("body_kind", _) => format!("toUInt8({})", ValueKind::Str as u8),
+            _ => format!("defaultValueOfTypeName('{}')", kind.replace('\'', "\\'")),
+        }
+    }
+}
+
+/// The SQL for the shortest duration of the bucket of a duration; see [`record_store::traffic::Durations`].
+pub(super) fn bucket_start(nanos: &str) -> String {
+    let decades = Vec::from_iter((3..=18).map(|exponent| 10_i64.pow(exponent).to_string())).join(", ");
+    let (nanos, unit) = (format!("greatest({nanos}, 0)"), "unit");
+    format!(
+        "{nanos} - {nanos} % ((intDiv(roundDown({nanos}, CAST([100, {decades}], 'Array(Int64)')), 100) AS {unit}) \
+         * multiIf({nanos} < 200 * {unit}, 1, {nanos} < 500 * {unit}, 2, 5))"
+    )
+}
+
+/// The conditions that must all hold.
+fn conjuncts(filter: &Filter) -> Vec<&Filter> {
+    match filter {
+        Filter::And(all) => all.iter().flat_map(conjuncts).collect(),
+        other => vec![other],
+    }
+}
+
+/// The columns that a field is made of, besides attributes. `None` for a field that hardly two records share.
+fn columns_of(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
+    let is_span = signal == Signal::Spans;
+    Some(match field {
+        Field::Service => &["sender"],
+        Field::ScopeName | Field::Record(RecordField::ScopeVersion) => &["stream"],
+        Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _) => &["stream"],
+        Field::Attribute(_) | Field::Scoped(AttributeScope::Record, _) => &[],
+        Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText) if is_span => {
+            &["severity", "status"]
+        }
+        Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText) => {
+            &["severity", "severity_text"]
+        }
+        Field::Record(RecordField::Kind) if is_span => &["kind"],
+        Field::Record(RecordField::Status) if is_span => &["status"],
+        Field::Record(RecordField::Name) if is_span => &["body"],
+        Field::EventName if !is_span => &["event_name"],
+        Field::Body => &["body", "body_kind"],
+        Field::Time | Field::TraceId | Field::SpanId | Field::EventName | Field::BodyPath(_) | Field::Record(_) => {
+            return None;
+        }
+    })
+}
+
+fn read_group(row: &mut RowReader<'_>) -> Option<CountedGroup> {
+    let slot = |row: &mut RowReader<'_>| {
+        Some(SlotCounts {
+            times: TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) },
+            records: row.u64()?,
+            durations: row.list(|row| Some((row.i64()?, row.u64()?)))?,
+            example: Some((row.i64()?, row.fixed()?)).filter(|example| *example != (0, [0; 16])),
+        })
+    };
+    Some(CountedGroup { class: row.bytes()?.into(), roles: row.u8()?, newest: None, slots: row.list(slot)? })
+}

@@ -1,0 +1,105 @@
+//! Deletes records and samples in two steps: a committed list hides them from all reads, and ClickHouse then rewrites its parts.
+//!
+//! The list needs only an insert, so a delete is atomic and works on any cluster. The rewrite needs the right to alter tables, and in a
+//! cluster ClickHouse Keeper. Without those, the rows stay on disk until they expire, and the log has the SQL that removes them.
+
+use super::View;
+use crate::commits::{Commit, CommittedRun, Run, Subject};
+use crate::insert::insert_copies;
+use crate::limits::DELETES_MAX;
+use crate::row_binary::RowWriter;
+use crate::statement::Parameters;
+use basics::{ErrorClass, error_chain};
+use model::{CollectorId, Telemetry, TimeRange};
+use record_store::DeleteFailure;
+
+/// The list is the same on all replicas. The statement returns when it is queued.
+const REWRITE_SETTINGS: &str = "allow_nondeterministic_mutations=1&mutations_sync=0&distributed_ddl_task_timeout=0";
+
+impl View {
+    /// The condition that leaves out the deleted rows of a range; `None` if it has none.
+    pub(super) fn undeleted(&self, range: TimeRange, parameters: &mut Parameters) -> Option<String> {
+        let deletes = Vec::from_iter(self.deletes.iter().filter(|delete| !delete.times.intersect(range).is_empty()));
+        deletes.first()?;
+        let runs = parameters.list("UInt64", deletes.iter().map(|delete| delete.run));
+        let listed = format!("FROM {} WHERE run IN {runs}", self.client().local_table("deleted"));
+        if self.signal != Telemetry::Metrics {
+            return Some(format!("(collector, sequence) NOT IN (SELECT collector, id {listed})"));
+        }
+        let starts = parameters.list("Int64", deletes.iter().map(|delete| delete.times.start.0));
+        let ends = parameters.list("Int64", deletes.iter().map(|delete| delete.times.end.0));
+        let bounds = parameters.list("UInt64", deletes.iter().map(|delete| delete.next_sequence));
+        Some(format!(
+            "NOT arrayExists((one, since, until, bound) -> time >= since AND time < until AND sequence < bound \
+             AND (one, series) IN (SELECT run, id {listed}), {runs}, {starts}, {ends}, {bounds})"
+        ))
+    }
+
+    /// Deletes records by their collectors and sequences, or series by their ids. Of those, only the samples within `times` and below
+    /// `next_sequence` are deleted.
+    pub(super) fn delete(
+        &self,
+        ids: impl Iterator<Item = (CollectorId, u64)>,
+        times: TimeRange,
+        next_sequence: u64,
+    ) -> Result<(), DeleteFailure> {
+        let Some(expires) = self.runs.iter().map(|run| run.expires).max() else { return Ok(()) };
+        if self.deletes.len() >= DELETES_MAX {
+            let message = format!(
+                "nothing was deleted: ClickHouse keeps {DELETES_MAX} deletes of a tenant until their data has expired"
+            );
+            return Err((ErrorClass::TooLarge, message));
+        }
+        let (Run(run), mut rows, mut commit) = (Run::random(), Vec::new(), Commit::default());
+        for (collector, id) in ids {
+            rows.text(&self.tenant);
+            rows.text(self.signal.name());
+            rows.extend(run.to_le_bytes());
+            rows.extend(collector.0.to_le_bytes());
+            rows.extend(id.to_le_bytes());
+            rows.extend(expires.to_le_bytes());
+        }
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let delete = CommittedRun { collector: CollectorId(0), run, next_sequence, times, longest: 0, expires };
+        commit.push(&self.tenant, Subject::Deleted(self.signal), delete);
+        let hidden = self.wait(async {
+            let columns = "tenant String, signal String, run UInt64, collector UInt32, id UInt64, expires UInt32";
+            insert_copies(self.client(), "deleted", (columns, ""), &rows).await?;
+            commit.publish(self.client()).await
+        });
+        if let Err(error) = hidden {
+            tracing::warn!(error = error_chain(&error), "a delete could not be written to ClickHouse");
+            let message = "the delete could not be written to ClickHouse, so it may not apply; check the server log and try again";
+            return Err((ErrorClass::Unavailable, message.to_owned()));
+        }
+        self.rewrite(delete);
+        Ok(())
+    }
+
+    fn rewrite(&self, CommittedRun { run, next_sequence, times, .. }: CommittedRun) {
+        let listed = format!("FROM {} WHERE run = {run}", self.client().local_table("deleted"));
+        let (table, condition) = match self.signal {
+            Telemetry::Logs | Telemetry::Spans => (
+                self.signal.name(),
+                format!("(tenant, collector, sequence) IN (SELECT tenant, collector, id {listed})"),
+            ),
+            Telemetry::Metrics => {
+                let within =
+                    format!("time >= {} AND time < {} AND sequence < {next_sequence}", times.start.0, times.end.0);
+                ("samples", format!("{within} AND (tenant, series) IN (SELECT tenant, id {listed})"))
+            }
+        };
+        let statement =
+            |place: &str| format!("ALTER TABLE {}{place} DELETE WHERE {condition}", self.client().local_table(table));
+        let place = self.client().cluster().map_or_else(String::new, |cluster| format!(" ON CLUSTER `{cluster}`"));
+        if let Err(error) = self.wait(self.client().execute_with(REWRITE_SETTINGS, &statement(&place), None)) {
+            tracing::warn!(
+                error = error_chain(&error),
+                sql = statement(""),
+                "deleted data is hidden, but stays on the disks of ClickHouse until it expires; to remove it now, run this SQL on each server"
+            );
+        }
+    }
+}

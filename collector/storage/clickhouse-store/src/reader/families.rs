@@ -1,0 +1,89 @@
+//! Joins spans with their parents in ClickHouse, and counts the families that are alike; see [`record_store::traffic::Family`].
+//!
+//! A trace is on one shard, so each shard counts its own families. A link may name a span of another trace, so where spans have links,
+//! the families of messages are joined across the shards.
+
+use super::counts::bucket_start;
+use super::records::Pages;
+use crate::client::Shards;
+use crate::row_binary::RowReader;
+use crate::statement::Statement;
+use record_store::traffic::{FAMILY_KEY_FACTOR, Family, Place, role};
+use record_store::{CountedGroup, FetchWatch};
+use std::collections::HashMap;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// In SQL, a member is the hash of its class, with the index of its place here in the lowest two bits.
+const PLACES: [Place; 4] = [Place::Parent, Place::Child, Place::Linked, Place::ChildBesideLinks];
+
+/// The families among the spans of `pages`, whose classes are those of `groups`.
+pub(super) fn families(
+    pages: &Pages,
+    groups: &[CountedGroup],
+    bytes_max: u64,
+    watch: &dyn FetchWatch,
+) -> Option<Vec<Family>> {
+    let numbers: HashMap<u64, usize> = groups.iter().map(|group| xxh3_64(&group.class) >> 2).zip(0..).collect();
+    let has_links = groups.iter().any(|group| group.roles & role::LINKED != 0);
+    let family = |row: &mut RowReader<'_>| {
+        let member = |row: &mut RowReader<'_>| {
+            let member = row.u64()?;
+            Some((*numbers.get(&(member >> 2))?, PLACES[(member & 3) as usize]))
+        };
+        Some(Family {
+            members: row.list(member)?,
+            durations: row.list(|row| Some((row.u32()? as usize, row.i64()?, row.u64()?)))?,
+        })
+    };
+    let statement = Statement { sql: sql(pages, has_links), parameters: pages.parameters.clone() };
+    pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, family)
+}
+
+fn sql(pages: &Pages, has_links: bool) -> String {
+    let client = pages.records.view.client();
+    let has = |role: u8| format!("bitAnd(roles, {role}) != 0");
+    let key = |id: &str| {
+        format!("reinterpretAsUInt64(substring(trace_id, 9, 8)) * {FAMILY_KEY_FACTOR} + reinterpretAsUInt64({id})")
+    };
+    let members = |key: &str, place: &str, (is_proxy, is_message): (&str, &str), role: u8| {
+        format!(
+            "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {place}, \
+             greatest(duration, 0), toUInt8({is_proxy})) AS member, toUInt8({is_message}) AS is_message FROM {} WHERE {} AND {}",
+            client.local_table("spans"),
+            pages.condition,
+            has(role)
+        )
+    };
+    let mut all = vec![
+        members(&key("span_id"), "0", (&has(role::PROXY), &has(role::SENDER)), role::PARENT),
+        members(&key("parent_span_id"), &format!("if({}, 3, 1)", has(role::LINKED)), ("0", "0"), role::CHILD),
+    ];
+    all.extend(has_links.then(|| members("arrayJoin(links)", "2", ("0", "1"), role::LINKED)));
+    let of_shard =
+        format!("SELECT family, groupArray(member) AS members FROM ({}) GROUP BY family", all.join(" UNION ALL "));
+    let counts = if has_links {
+        let messages = client.on_each_shard(&format!("{of_shard} HAVING max(is_message) = 1"));
+        let messages = format!(
+            "SELECT joined AS members FROM (SELECT groupArrayArray(members) AS joined FROM {messages} GROUP BY family)"
+        );
+        let calls = client.on_each_shard(&counted(&format!("{of_shard} HAVING max(is_message) = 0")));
+        format!("(SELECT * FROM {calls} UNION ALL {})", counted(&messages))
+    } else {
+        client.on_each_shard(&counted(&of_shard))
+    };
+    format!(
+        "SELECT shape, groupArray((place, rounded, total)) FROM \
+         (SELECT shape, place, rounded, sum(families) AS total FROM {counts} GROUP BY shape, place, rounded) GROUP BY shape"
+    )
+}
+
+/// Counts the families of a statement by their members, and by each of their durations.
+fn counted(families: &str) -> String {
+    format!(
+        "SELECT shape, toUInt32(number - 1) AS place, toInt64({}) AS rounded, count() AS families FROM (\
+         SELECT arraySort(members) AS sorted, sorted.2 AS shape, arrayFirst(one -> one.4, sorted) AS proxy, \
+         arrayConcat(sorted.3, if(proxy.4, arrayMap(own -> proxy.3 - own, sorted.3), [])) AS durations FROM ({families})\
+         ) ARRAY JOIN durations AS nanos, arrayEnumerate(durations) AS number GROUP BY shape, place, rounded",
+        bucket_start("nanos")
+    )
+}

@@ -1,0 +1,236 @@
+//! The log records or spans in ClickHouse as a source of the scan: pages of the newest records that may match.
+//!
+//! Start at `Records::select`, then at `Pages::page`.
+
+use super::{ClickHouseStore, View, covering};
+use crate::client::Shards;
+use crate::commits::CommittedRun;
+use crate::condition::{Bound, Streams, Translator, all_of, any_of};
+use crate::limits::LOOKUP_BYTES_MAX;
+use crate::row_binary::RowReader;
+use crate::rows::{Row, batches_of};
+use crate::schema::read_columns;
+use crate::statement::{Parameters, Statement};
+use basics::{TenantId, Timestamp};
+use model::{CollectorId, Filter, Signal, Stream, TimeRange};
+use record_store::{
+    Counts, DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Grouping, Judge, Longest, Page,
+    PageRequest, Selection,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+
+/// The records of one tenant and signal at one moment.
+#[derive(Debug, Clone)]
+pub(super) struct Records {
+    pub(super) view: View,
+    pub(super) signal: Signal,
+    /// Only records of these collectors with a higher sequence count.
+    after: BTreeMap<CollectorId, u64>,
+}
+
+/// The records that one condition selects.
+#[derive(Debug, Clone)]
+pub(super) struct Pages {
+    pub(super) records: Records,
+    pub(super) filter: Filter,
+    /// Holds for all visible matches of the filter.
+    pub(super) condition: String,
+    pub(super) parameters: Parameters,
+    /// When they may have begun.
+    pub(super) starts: TimeRange,
+    /// All streams of that time, once they were needed.
+    streams: OnceLock<Option<Streams>>,
+}
+
+impl ExternalStore for ClickHouseStore {
+    fn records(&self, signal: Signal, tenant: TenantId) -> Arc<dyn ExternalRecords> {
+        Arc::new(Records { view: self.view(signal.into(), tenant), signal, after: BTreeMap::new() })
+    }
+}
+
+impl ExternalRecords for Records {
+    fn newest_sequences(&self) -> BTreeMap<CollectorId, u64> {
+        let mut newest = BTreeMap::new();
+        for run in self.view.runs.iter() {
+            let known = newest.entry(run.collector).or_default();
+            *known = run.next_sequence.saturating_sub(1).max(*known);
+        }
+        newest
+    }
+
+    fn times(&self) -> Option<TimeRange> {
+        covering(self.view.runs.iter())
+    }
+
+    fn after(&self, sequences: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords> {
+        let mut after = self.after.clone();
+        sequences.iter().for_each(|(id, sequence)| {
+            _ = after.entry(*id).and_modify(|own| *own = *sequence.max(own)).or_insert(*sequence)
+        });
+        Arc::new(Records { after, ..self.clone() })
+    }
+
+    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<Arc<Stream>> {
+        let Some((_, starts)) = self.runs_within(TimeRange { start: Timestamp::MIN, ..range }, range.start) else {
+            return Vec::new();
+        };
+        self.view.list_streams(starts, watch).map(|(streams, _)| streams.into_values().collect()).unwrap_or_default()
+    }
+
+    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<String> {
+        let Some((runs, starts)) = self.runs_within(range, Timestamp::MIN) else { return Vec::new() };
+        let mut parameters = Parameters::default();
+        let (table, condition) = (self.table(), self.visible(&runs, starts, &mut parameters));
+        let sql = format!("SELECT DISTINCT toString(arrayJoin(attributes.keys)) FROM {table} WHERE {condition}");
+        let statement = (&Statement { sql, parameters }, Shards::All);
+        let keys = self.view.fetch_rows(statement, LOOKUP_BYTES_MAX, watch, |row| row.text().map(str::to_owned));
+        self.view.required(keys, watch).unwrap_or_default()
+    }
+
+    fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
+        let Selection { filter, range, since, judge } = selection;
+        let (runs, starts) = self.runs_within(range, since)?;
+        let mut parameters = Parameters::default();
+        let mut conditions = vec![self.visible(&runs, starts, &mut parameters)];
+        if since > starts.start {
+            let end = "toUnixTimestamp64Nano(time) + toInt128(greatest(duration, 1))";
+            conditions.push(format!("{end} > {}", parameters.number("Int64", since.0)));
+        }
+        let (records, condition, streams) = (self.clone(), all_of(conditions), OnceLock::new());
+        let all = Pages { records, filter: filter.clone(), condition, parameters, starts, streams };
+        let (matches, parameters) =
+            all.translating(judge, watch, |translator| translator.translate(filter, Bound::Maybe));
+        Some(Box::new(all.and(matches.sql, parameters)))
+    }
+
+    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), DeleteFailure> {
+        let ids = sequences.iter().flat_map(|(collector, all)| all.iter().map(|sequence| (*collector, *sequence)));
+        self.view.delete(ids, times, 0)
+    }
+
+    fn is_incomplete(&self) -> bool {
+        self.view.is_incomplete.load(Ordering::Relaxed)
+    }
+}
+
+impl Records {
+    pub(super) fn table(&self) -> String {
+        self.view.client().table(self.signal.name())
+    }
+
+    /// The runs with records that began in a range and had not ended at `since`, and the times at which those may have begun.
+    fn runs_within(&self, range: TimeRange, since: Timestamp) -> Option<(Vec<CommittedRun>, TimeRange)> {
+        let within = |run: &CommittedRun| {
+            let start = Timestamp(since.0.saturating_sub(run.longest)).max(range.start);
+            let times = run.times.intersect(TimeRange { start, ..range });
+            let has_new =
+                self.after.get(&run.collector).is_none_or(|after| run.next_sequence.saturating_sub(1) > *after);
+            (has_new && !times.is_empty()).then_some(CommittedRun { times, ..*run })
+        };
+        let runs = Vec::from_iter(self.view.runs.iter().filter_map(within));
+        covering(runs.iter()).map(|starts| (runs, starts))
+    }
+
+    /// The condition for the committed records of some runs that began in a range, and are not deleted.
+    fn visible(&self, runs: &[CommittedRun], starts: TimeRange, parameters: &mut Parameters) -> String {
+        let committed = self.view.committed_by(runs, parameters);
+        let is_within =
+            format!("time >= {} AND time < {}", parameters.time(starts.start.0), parameters.time(starts.end.0));
+        let is_kept = self.view.undeleted(starts, parameters);
+        // In this form the index of sequences applies.
+        let of_collector = |id: CollectorId| {
+            let is_own = format!("collector = {}", parameters.number("UInt32", id.0));
+            let is_new = self.after.get(&id).map(|after| format!("sequence > {}", parameters.number("UInt64", after)));
+            all_of([is_own].into_iter().chain(is_new))
+        };
+        let collectors = BTreeSet::from_iter(runs.iter().map(|run| run.collector));
+        let are_new = (!self.after.is_empty()).then(|| any_of(collectors.into_iter().map(of_collector)));
+        all_of(committed.into_iter().chain([is_within]).chain(is_kept).chain(are_new))
+    }
+}
+
+impl ExternalPages for Pages {
+    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page> {
+        let (view, signal, statement) = (&self.records.view, self.records.signal, self.statement(request));
+        let response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
+        let mut input = RowReader(&response.bytes);
+        let mut rows = Vec::new();
+        while !input.0.is_empty() {
+            match Row::read(&mut input, signal) {
+                Some(row) => rows.push(row),
+                None if response.is_whole => return view.malformed("a record is invalid"),
+                None if rows.is_empty() => {
+                    // One record is larger than a page. Ingestion limits its size.
+                    return self.page(PageRequest { records_max: 1, bytes_max: u64::MAX, ..request }, watch);
+                }
+                None => break,
+            }
+        }
+        watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
+        let Some((newest, oldest)) = rows.first().zip(rows.last()) else { return Some(Page::default()) };
+        let times = TimeRange { start: Timestamp(oldest.time), end: Timestamp(newest.time.saturating_add(1)) };
+        let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
+        let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
+        let Some(batches) = batches else { return view.malformed("a record has an invalid value, or no stream") };
+        let may_follow = !response.is_whole || rows.len() == request.records_max;
+        Some(Page { batches, next: may_follow.then(|| oldest.position()) })
+    }
+
+    fn count(&self, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts> {
+        super::counts::count(self, grouping, judge, watch)
+    }
+
+    fn keep_longest(
+        &self,
+        longest: Longest,
+        judge: Judge<'_>,
+        watch: &dyn FetchWatch,
+    ) -> Option<(Box<dyn ExternalPages>, u64)> {
+        super::counts::keep_longest(self, longest, judge, watch)
+    }
+}
+
+impl Pages {
+    /// Lets `work` translate filters. Also returns the parameters of these pages with those that it has added.
+    pub(super) fn translating<T>(
+        &self,
+        judge: Judge<'_>,
+        watch: &dyn FetchWatch,
+        work: impl FnOnce(&mut Translator<'_>) -> T,
+    ) -> (T, Parameters) {
+        let all = || {
+            self.records
+                .view
+                .list_streams(self.starts, watch)
+                .filter(|(_, are_all)| *are_all)
+                .map(|(streams, _)| streams)
+        };
+        let list_streams = || self.streams.get_or_init(all).clone();
+        let mut translator = Translator::new(self.records.signal, self.parameters.clone(), judge, &list_streams);
+        (work(&mut translator), translator.parameters)
+    }
+
+    /// The records for which a further condition holds. `parameters` must begin with those of these pages.
+    pub(super) fn and(&self, condition: String, parameters: Parameters) -> Pages {
+        Pages { condition: all_of([self.condition.clone(), condition]), parameters, ..self.clone() }
+    }
+
+    fn statement(&self, request: PageRequest) -> Statement {
+        let mut parameters = self.parameters.clone();
+        let is_before = request.before.map(|before| {
+            let (time, sequence) = (parameters.time(before.time.0), parameters.number("UInt64", before.sequence));
+            let collector = parameters.number("UInt32", before.collector.0);
+            format!("time <= {time} AND (time < {time} OR (sequence, collector) < ({sequence}, {collector}))")
+        });
+        let sql = format!(
+            "SELECT {} FROM {} WHERE {} ORDER BY time DESC, sequence DESC, collector DESC LIMIT {}",
+            Vec::from_iter(read_columns(self.records.signal).map(|(name, ..)| name)).join(", "),
+            self.records.table(),
+            all_of([self.condition.clone()].into_iter().chain(is_before)),
+            parameters.number("UInt64", request.records_max),
+        );
+        Statement { sql, parameters }
+    }
+}

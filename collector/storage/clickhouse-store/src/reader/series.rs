@@ -1,0 +1,327 @@
+//! The series in ClickHouse as a part of a snapshot of metrics. ClickHouse finds series and returns their samples; PromQL runs here.
+//!
+//! A series is listed once for each hour in which it has samples, so lists may have series from just outside their range. A regular
+//! expression is matched here, against the distinct values of its label.
+//!
+//! Start at `Series::find`.
+
+use super::{ClickHouseStore, View};
+use crate::client::Shards;
+use crate::commits::CommittedRun;
+use crate::condition::all_of;
+use crate::limits::{
+    LOOKUP_BYTES_MAX, SAMPLES_BYTES_MAX, SAMPLES_PER_READ, SERIES_BYTES_MAX, SERIES_PER_READ_MAX, SERIES_TIMEOUT,
+};
+use crate::row_binary::RowReader;
+use crate::sample_detail::{read_histogram, read_labels};
+use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, id_of};
+use crate::statement::{Parameters, Statement};
+use basics::{TenantId, Timestamp};
+use engine::series::RowKinds;
+use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries};
+use model::{
+    CollectorId, Exemplar, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Sample, SampleValue, SeriesError,
+    SeriesSelection, Telemetry, TimeRange,
+};
+use record_store::{DeleteFailure, FetchWatch};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// The series of one tenant at one moment.
+#[derive(Debug)]
+struct Series(View);
+
+/// Ends the wait for ClickHouse when a query of series must stop.
+struct Waiting<'a>(&'a dyn QueryWatch);
+
+/// The rows of `series` that a selection has.
+struct Listed<'a> {
+    /// `FROM … WHERE …`.
+    source: String,
+    parameters: Parameters,
+    /// The matchers that the SQL leaves out.
+    unchecked: Vec<&'a LabelMatcher>,
+}
+
+impl FetchWatch for Waiting<'_> {
+    fn time_left(&self) -> Option<Duration> {
+        self.0.worked(0).ok().map(|()| SERIES_TIMEOUT)
+    }
+}
+
+impl ExternalSeriesStore for ClickHouseStore {
+    fn series(&self, tenant: TenantId) -> Arc<dyn ExternalSeries> {
+        Arc::new(Series(self.view(Telemetry::Metrics, tenant)))
+    }
+}
+
+impl ExternalSeries for Series {
+    fn is_empty(&self) -> bool {
+        self.0.runs.is_empty()
+    }
+
+    fn next_sequence(&self, collector: CollectorId) -> u64 {
+        self.0.runs.iter().filter(|run| run.collector == collector).map(|run| run.next_sequence).max().unwrap_or(0)
+    }
+
+    fn find(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<LabelSet>, SeriesError> {
+        self.listed(selection, kinds, watch)?.map_or(Ok(Vec::new()), |listed| self.labels_of(listed, watch))
+    }
+
+    fn distinct(
+        &self,
+        label: Option<&str>,
+        (selection, kinds): (&SeriesSelection, RowKinds),
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<Box<str>>, SeriesError> {
+        let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
+        if listed.unchecked.is_empty() {
+            return self
+                .texts_of(label, &listed, watch)
+                .map(|all| all.into_iter().filter(|text| !text.is_empty()).collect());
+        }
+        let all = self.labels_of(listed, watch)?;
+        let pairs = all.iter().flat_map(LabelSet::iter).filter(|(name, _)| label.is_none_or(|label| **name == *label));
+        Ok(pairs.map(|(name, value)| Box::from(&**if label.is_some() { value } else { name })).collect())
+    }
+
+    fn read(
+        &self,
+        series: &[LabelSet],
+        ((first_ms, last_ms), kinds): ((i64, i64), RowKinds),
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<FetchedSeries>, SeriesError> {
+        let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
+            return Ok(vec![FetchedSeries::default(); series.len()]);
+        };
+        let usual_samples = range.end.0.saturating_sub(range.start.0) / 15_000 + 1;
+        let mut count = usize::try_from(SAMPLES_PER_READ / usual_samples)
+            .unwrap_or(0)
+            .min(SERIES_PER_READ_MAX)
+            .min(series.len())
+            .max(1);
+        loop {
+            let mut parameters = Parameters::default();
+            let names = BTreeSet::from_iter(series[..count].iter().map(|labels| labels.get(NAME_LABEL)));
+            let (names, ids) = (parameters.texts(names), parameters.list("UInt64", series[..count].iter().map(id_of)));
+            let sql = format!(
+                "SELECT series, groupArray((time, sequence, kind, start, value, detail)) FROM {} \
+                 WHERE {} AND name IN {names} AND series IN {ids} GROUP BY series",
+                self.0.client().table("samples"),
+                self.visible(&runs, range, kinds, &mut parameters)
+            );
+            let statement = Statement { sql, parameters };
+            // One series is fetched whatever its size, and charged afterwards.
+            let bytes_max = if count == 1 { SERIES_BYTES_MAX } else { SAMPLES_BYTES_MAX };
+            let fits = count == 1 || statement.parameters.fit();
+            let response = if fits {
+                self.0.fetch(&statement, Shards::All, bytes_max, &Waiting(watch)).map(Some)
+            } else {
+                Some(None)
+            };
+            watch.worked(0)?;
+            let found = match response.map(|rows| rows.filter(|rows| rows.is_whole)) {
+                None => None,
+                Some(None) if count == 1 => return Err(too_many("a series has too many samples in this range")),
+                Some(None) => {
+                    count = count.div_ceil(4);
+                    continue;
+                }
+                Some(Some(rows)) => {
+                    RowReader(&rows.bytes).all(read_series).or_else(|| self.0.malformed("a sample is invalid"))
+                }
+            };
+            // After a failure the snapshot is incomplete, and further reads would only wait for more of them.
+            let count = if found.is_some() { count } else { series.len() };
+            let mut found: HashMap<u64, FetchedSeries> = found.into_iter().flatten().collect();
+            return Ok(series[..count].iter().map(|labels| found.remove(&id_of(labels)).unwrap_or_default()).collect());
+        }
+    }
+
+    fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), DeleteFailure> {
+        let Some((runs, range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
+        let next_sequence = runs.iter().map(|run| run.next_sequence).max().unwrap_or(0);
+        self.0.delete(series.iter().map(|labels| (CollectorId(0), id_of(labels))), range, next_sequence)
+    }
+
+    fn is_incomplete(&self) -> bool {
+        self.0.is_incomplete.load(Ordering::Relaxed)
+    }
+}
+
+impl Series {
+    /// The runs with samples in a range, and the part of the range that they cover, in milliseconds.
+    fn runs_within(&self, first_ms: i64, last_ms: i64) -> Option<(Vec<CommittedRun>, TimeRange)> {
+        let range = TimeRange { start: Timestamp(first_ms), end: Timestamp(last_ms.saturating_add(1)) };
+        let runs = Vec::from_iter(self.0.runs.iter().filter(|run| !run.times.intersect(range).is_empty()).copied());
+        super::covering(runs.iter()).map(|times| (runs, times.intersect(range)))
+    }
+
+    /// The condition for the rows of `samples` that count.
+    fn visible(&self, runs: &[CommittedRun], range: TimeRange, kinds: RowKinds, parameters: &mut Parameters) -> String {
+        let committed = self.0.committed_by(runs, parameters);
+        let (start, end) = (parameters.number("Int64", range.start.0), parameters.number("Int64", range.end.0));
+        let own = [format!("time >= {start} AND time < {end}"), has_kind(kinds)];
+        all_of(committed.into_iter().chain(own).chain(self.0.undeleted(range, parameters)))
+    }
+
+    /// `None` if no series can match.
+    fn listed<'a>(
+        &self,
+        selection: &'a SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QueryWatch,
+    ) -> Result<Option<Listed<'a>>, SeriesError> {
+        let Some((runs, range)) = self.runs_within(selection.first_ms, selection.last_ms) else { return Ok(None) };
+        let mut parameters = Parameters::default();
+        let [first, last] =
+            [range.start.0, range.end.0 - 1].map(|time_ms| parameters.number("Int64", time_ms.div_euclid(HOUR_MS)));
+        let (table, tenant) = (self.0.client().table("series"), parameters.text(&self.0.tenant));
+        let source =
+            format!("FROM {table} WHERE tenant = {tenant} AND hour BETWEEN {first} AND {last} AND {}", has_kind(kinds));
+        let mut listed = Listed { source, parameters, unchecked: Vec::new() };
+        let (exact, patterns): (Vec<_>, Vec<_>) =
+            selection.matchers.iter().partition(|matcher| matches!(matcher.test, LabelTest::Equal(_)));
+        for matcher in exact.into_iter().chain(patterns) {
+            let (values, is_negated) = match &matcher.test {
+                LabelTest::Equal(value) => (vec![value.clone()], matcher.is_negated),
+                LabelTest::Pattern(_) => {
+                    let (mut passed, mut failed) = (Vec::new(), Vec::new());
+                    for value in self.texts_of(Some(&matcher.name), &listed, watch)? {
+                        let passes = matcher.matches_reporting(&value, &|work| watch.worked(work))?;
+                        if passes { &mut passed } else { &mut failed }.push(value);
+                    }
+                    // A value that arrives in between would pass `NOT IN`, but its samples are not in this snapshot.
+                    if passed.len() <= failed.len() { (passed, false) } else { (failed, true) }
+                }
+            };
+            let mut parameters = listed.parameters.clone();
+            let (value, values) =
+                (value_of(&matcher.name, &mut parameters), parameters.texts(values.iter().map(|value| &**value)));
+            if parameters.fit() {
+                listed.source += &format!(" AND {value} {}IN {values}", if is_negated { "NOT " } else { "" });
+                listed.parameters = parameters;
+            } else {
+                listed.unchecked.push(matcher);
+            }
+        }
+        if self.0.undeleted(range, &mut Parameters::default()).is_some() {
+            let visible = self.visible(&runs, range, kinds, &mut listed.parameters);
+            let name = selection
+                .matchers
+                .iter()
+                .find_map(metric_store::metric_of)
+                .map(|name| format!("name = {}", listed.parameters.text(name)));
+            let (samples, condition) =
+                (self.0.client().local_table("samples"), all_of([visible].into_iter().chain(name)));
+            listed.source += &format!(" AND series IN (SELECT series FROM {samples} WHERE {condition})");
+        }
+        Ok(Some(listed))
+    }
+
+    /// The distinct values of a label, or the names of all labels.
+    fn texts_of(
+        &self,
+        label: Option<&str>,
+        listed: &Listed<'_>,
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<Box<str>>, SeriesError> {
+        let mut parameters = listed.parameters.clone();
+        let text = label.map_or_else(|| "arrayJoin(labels.keys)".to_owned(), |label| value_of(label, &mut parameters));
+        let sql = format!("SELECT DISTINCT toString({text}) {}", listed.source);
+        self.rows(&Statement { sql, parameters }, LOOKUP_BYTES_MAX, watch, |row| row.text().map(Box::from))
+    }
+
+    fn labels_of(
+        &self,
+        Listed { source, parameters, unchecked }: Listed<'_>,
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<LabelSet>, SeriesError> {
+        let sql = format!("SELECT labels {source} LIMIT 1 BY series");
+        let mut texts: HashMap<Box<str>, Arc<str>> = HashMap::new();
+        let mut intern = |text: &str| {
+            texts.get(text).cloned().unwrap_or_else(|| texts.entry(text.into()).or_insert(text.into()).clone())
+        };
+        let mut all =
+            self.rows(&Statement { sql, parameters }, SERIES_BYTES_MAX, watch, |row| read_labels(row, &mut intern))?;
+        for matcher in unchecked {
+            let fits = all
+                .iter()
+                .map(|labels| matcher.matches_reporting(labels.get(&matcher.name), &|work| watch.worked(work)));
+            let mut fits = fits.collect::<Result<Vec<bool>, _>>()?.into_iter();
+            all.retain(|_| fits.next() == Some(true));
+        }
+        Ok(all)
+    }
+
+    /// None after a failure, which marks the snapshot as incomplete.
+    fn rows<T>(
+        &self,
+        statement: &Statement,
+        bytes_max: u64,
+        watch: &dyn QueryWatch,
+        row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
+    ) -> Result<Vec<T>, SeriesError> {
+        let response = self.0.fetch(statement, Shards::All, bytes_max, &Waiting(watch));
+        watch.worked(0)?;
+        let Some(response) = response else { return Ok(Vec::new()) };
+        if !response.is_whole {
+            return Err(too_many("too many series match"));
+        }
+        let bytes = isize::try_from(response.bytes.len()).unwrap_or(isize::MAX);
+        watch.holds(bytes)?;
+        let rows = RowReader(&response.bytes).all(row).or_else(|| self.0.malformed("a series is invalid"));
+        watch.holds(-bytes).map(|()| rows.unwrap_or_default())
+    }
+}
+
+fn too_many(what: &str) -> SeriesError {
+    SeriesError::Stopped(format!("{what}; use narrower selectors or a shorter range"))
+}
+
+/// The SQL for the value of a label, which is empty for a series without it.
+fn value_of(label: &str, parameters: &mut Parameters) -> String {
+    if label == NAME_LABEL { "name".to_owned() } else { format!("labels[{}]", parameters.text(label)) }
+}
+
+fn has_kind(kinds: RowKinds) -> String {
+    let has_floats = kinds.meets(RowKinds::SAMPLES) && kinds != RowKinds::HISTOGRAMS;
+    let all = [
+        (FLOAT, has_floats),
+        (HISTOGRAM, kinds.meets(RowKinds::HISTOGRAMS)),
+        (EXEMPLAR, kinds.meets(RowKinds::EXEMPLARS)),
+    ];
+    format!(
+        "kind IN ({})",
+        Vec::from_iter(all.iter().filter(|(_, has)| *has).map(|(kind, _)| kind.to_string())).join(", ")
+    )
+}
+
+fn read_series(row: &mut RowReader<'_>) -> Option<(u64, FetchedSeries)> {
+    let (id, mut series) = (row.u64()?, FetchedSeries::default());
+    let mut all = row.list(|row| Some(((row.i64()?, row.u64()?), row.u8()?, row.i64()?, row.f64()?, row.bytes()?)))?;
+    // By time, and then by arrival.
+    all.sort_unstable_by_key(|(order, ..)| *order);
+    for ((time_ms, _), kind, start_ms, value, detail) in all {
+        match kind {
+            FLOAT => series.samples.push_sample(Sample { time_ms, start_ms, value: SampleValue::Float(value) }),
+            HISTOGRAM => {
+                let histogram = Arc::new(read_histogram(&mut RowReader(detail), value)?);
+                series.samples.push_sample(Sample { time_ms, start_ms, value: SampleValue::Histogram(&histogram) });
+            }
+            _ => series.exemplars.push(Exemplar {
+                time_ms,
+                value,
+                labels: read_labels(&mut RowReader(detail), &mut |text| text.into())?,
+            }),
+        }
+    }
+    Some((id, series))
+}

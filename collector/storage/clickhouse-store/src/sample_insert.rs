@@ -1,0 +1,132 @@
+//! Writes samples and exemplars as [`Insert`](crate::Insert) writes records: rows that no query sees, and then a [`Commit`].
+
+use crate::client::Client;
+use crate::commits::{Commit, CommittedRun, Run, Subject};
+use crate::error::ClickHouseError;
+use crate::insert::{GRACE, insert_rows, seconds_of};
+use crate::limits::{INSERT_BYTES, KNOWN_SERIES_MAX};
+use crate::row_binary::RowWriter;
+use crate::sample_detail::{write_histogram, write_labels};
+use crate::schema::{SAMPLES, SERIES};
+use basics::{TenantName, TextHash, Timestamp};
+use metric_store::{FetchedSeries, stored_hash};
+use model::{CollectorId, LabelSet, NAME_LABEL, SampleValue, Telemetry};
+use std::collections::{BTreeMap, HashSet};
+use std::time::Duration;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// The kinds of rows.
+pub(crate) const FLOAT: u8 = 0;
+pub(crate) const HISTOGRAM: u8 = 1;
+pub(crate) const EXEMPLAR: u8 = 2;
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+
+/// The rows of `series` that a writer has stored, by their hashes.
+#[derive(Debug, Default)]
+pub struct KnownSeries(HashSet<u64, TextHash>);
+
+/// Samples that arrived together, encoded.
+#[derive(Debug)]
+pub struct SampleInsert {
+    collector: CollectorId,
+    sequence: u64,
+    samples: Vec<u8>,
+    series: Vec<u8>,
+    /// What the samples of each tenant cover.
+    tenants: BTreeMap<TenantName, CommittedRun>,
+}
+
+impl SampleInsert {
+    /// An insert without samples. Of two samples of one series and time, the one with the higher `sequence` wins.
+    pub fn new(collector: CollectorId, sequence: u64) -> SampleInsert {
+        SampleInsert { collector, sequence, samples: Vec::new(), series: Vec::new(), tenants: BTreeMap::new() }
+    }
+
+    /// Adds what a series has, to be kept this long. It counts as `known` from here on, so that must be reset if the insert is given up.
+    pub fn add(
+        &mut self,
+        (tenant, keep): (&TenantName, Duration),
+        labels: &LabelSet,
+        all: &FetchedSeries,
+        known: &mut KnownSeries,
+    ) {
+        if known.0.len() >= KNOWN_SERIES_MAX {
+            known.0.clear();
+        }
+        let (id, name, mut detail, mut last) = (id_of(labels), labels.get(NAME_LABEL), Vec::new(), None);
+        let after = |time_ms: i64, keep: Duration| {
+            seconds_of(Timestamp(time_ms.saturating_mul(1_000_000)).saturating_add(keep))
+        };
+        let mut extent = self.tenants.get(tenant).copied();
+        let mut write = |kind: u8, (time_ms, start_ms): (i64, i64), value: f64, detail: &[u8]| {
+            let hour = time_ms.div_euclid(HOUR_MS);
+            let key = [id, hour.cast_unsigned(), kind.into()].map(u64::to_le_bytes);
+            let hash = || xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes()));
+            if last.replace((hour, kind)) != Some((hour, kind)) && known.0.insert(hash()) {
+                self.series.text(tenant.as_str());
+                self.series.text(name);
+                self.series.extend(hour.to_le_bytes());
+                self.series.extend(id.to_le_bytes());
+                self.series.push(kind);
+                write_labels(&mut self.series, labels);
+                self.series.extend(after(time_ms, keep.saturating_add(GRACE)).to_le_bytes());
+            }
+            self.samples.text(tenant.as_str());
+            self.samples.text(name);
+            self.samples.extend([id, self.sequence].map(u64::to_le_bytes).as_flattened());
+            self.samples.push(kind);
+            self.samples.extend([time_ms, start_ms].map(i64::to_le_bytes).as_flattened());
+            self.samples.extend(value.to_le_bytes());
+            self.samples.bytes(detail);
+            self.samples.extend(after(time_ms, keep).to_le_bytes());
+            extent.get_or_insert(CommittedRun::at(time_ms)).cover(time_ms, after(time_ms, keep.saturating_add(GRACE)));
+        };
+        for sample in all.samples.iter() {
+            match sample.value {
+                SampleValue::Float(value) => write(FLOAT, (sample.time_ms, sample.start_ms), value, &[]),
+                SampleValue::Histogram(histogram) => {
+                    detail.clear();
+                    write_histogram(&mut detail, histogram);
+                    write(HISTOGRAM, (sample.time_ms, sample.start_ms), histogram.count, &detail);
+                }
+            }
+        }
+        for exemplar in &all.exemplars {
+            detail.clear();
+            write_labels(&mut detail, &exemplar.labels);
+            write(EXEMPLAR, (exemplar.time_ms, 0), exemplar.value, &detail);
+        }
+        match self.tenants.get_mut(tenant).zip(extent) {
+            Some((known, extent)) => *known = extent,
+            None => self.tenants.extend(extent.map(|extent| (tenant.clone(), extent))),
+        }
+    }
+
+    /// Whether its rows should be sent before more are added.
+    pub fn is_full(&self) -> bool {
+        (self.samples.len() + self.series.len()) as u64 >= INSERT_BYTES / 2
+    }
+
+    /// Sends the rows so far, and drops them. After an error, any of them may be stored or arrive later, so all samples of the insert
+    /// must be sent again in another run.
+    pub async fn send(&mut self, client: &Client, run: Run) -> Result<(), ClickHouseError> {
+        insert_rows(client, "series", SERIES.into_iter(), None, &std::mem::take(&mut self.series)).await?;
+        insert_rows(client, "samples", SAMPLES.into_iter(), Some(run), &std::mem::take(&mut self.samples)).await
+    }
+
+    /// The commit for the run in which all its rows were sent.
+    pub fn commit(&self, run: Run) -> Commit {
+        let mut commit = Commit::default();
+        for (tenant, extent) in &self.tenants {
+            let run =
+                CommittedRun { collector: self.collector, run: run.0, next_sequence: self.sequence + 1, ..*extent };
+            commit.push(tenant.as_str(), Subject::Stored(Telemetry::Metrics), run);
+        }
+        commit
+    }
+}
+
+/// The id of a series in ClickHouse.
+pub(crate) fn id_of(labels: &LabelSet) -> u64 {
+    u64::try_from(stored_hash(labels) >> 64).expect("64 bits are left")
+}

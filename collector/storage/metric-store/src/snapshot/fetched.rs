@@ -1,0 +1,68 @@
+//! Fetches the series of a database many at a time, for a reader that asks for one after another.
+
+use super::{SeriesSnapshot, signed};
+use crate::external::FetchedSeries;
+use crate::open_samples::exemplar_bytes;
+use engine::series::RowKinds;
+use model::{LabelSet, QueryWatch, SeriesError};
+use std::sync::Arc;
+
+/// The memory of a sample in its lists.
+const SAMPLE_BYTES: usize = 32;
+/// A series is read in its own range, and in up to two others for its corrections.
+const WINDOWS_MAX: usize = 3;
+
+/// What is wanted of a series: a range of milliseconds, and kinds of rows.
+type Wanted = ((i64, i64), RowKinds);
+
+/// The series that were fetched last.
+#[derive(Default)]
+pub(super) struct Fetched(Vec<Window>);
+
+/// Consecutive series of a list.
+struct Window {
+    list: Arc<[LabelSet]>,
+    wanted: Wanted,
+    first: usize,
+    series: Vec<FetchedSeries>,
+    bytes: usize,
+}
+
+impl Fetched {
+    /// The series at a place of a list. If it must be fetched, those after it are too.
+    pub(super) fn get(
+        &mut self,
+        snapshot: &SeriesSnapshot,
+        (list, place): &(Arc<[LabelSet]>, usize),
+        wanted: Wanted,
+        watch: &dyn QueryWatch,
+    ) -> Result<&FetchedSeries, SeriesError> {
+        let known = self.0.iter().position(|window| Arc::ptr_eq(&window.list, list) && window.wanted == wanted);
+        let window = known.or((self.0.len() >= WINDOWS_MAX).then_some(0)).map(|number| self.0.remove(number));
+        let window = match window {
+            Some(window) if known.is_some() && (window.first..window.first + window.series.len()).contains(place) => {
+                window
+            }
+            stale => {
+                watch.holds(-signed(stale.map_or(0, |window| window.bytes)))?;
+                let series = snapshot.ask(|external| external.read(&list[*place..], wanted, watch))?;
+                let bytes = series.iter().map(bytes_of).sum();
+                watch.holds(signed(bytes))?;
+                Window { list: list.clone(), wanted, first: *place, series, bytes }
+            }
+        };
+        self.0.push(window);
+        let window = self.0.last().expect("it was just added");
+        Ok(&window.series[place - window.first])
+    }
+
+    /// The memory that is charged for it.
+    pub(super) fn bytes(&self) -> usize {
+        self.0.iter().map(|window| window.bytes).sum()
+    }
+}
+
+fn bytes_of(FetchedSeries { samples, exemplars }: &FetchedSeries) -> usize {
+    let histograms: usize = samples.histograms.iter().flatten().map(|histogram| histogram.bytes()).sum();
+    size_of::<FetchedSeries>() + samples.times_ms.len() * SAMPLE_BYTES + histograms + exemplar_bytes(exemplars)
+}

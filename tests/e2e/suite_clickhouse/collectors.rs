@@ -1,0 +1,274 @@
+//! Each collector answers for all: searches, tails, traces, PromQL and deletes.
+
+use super::{Fleet, name_of, plan_of};
+use crate::calls::*;
+use crate::endings::{all_spans, start_ready, stopped_cleanly};
+use crate::tokens::{new_token, write_tokens};
+use serde_json::{Value, json};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::time::{Duration, Instant};
+use testkit::DEADLINE;
+use testkit::http_client::{get, percent_encoded};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::wire::Wire;
+use tests::senders::{History, LoadPlan, Senders};
+
+const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
+
+#[test]
+fn pages_tails_and_traces_cover_both_collectors() {
+    let fleet = Fleet::of_one_server();
+    let both = [fleet.start("a"), fleet.start("b")];
+    let mut tail = TcpStream::connect(both[0].web).unwrap();
+    tail.set_read_timeout(Some(DEADLINE)).unwrap();
+    tail.write_all(b"GET /api/v1/logs/tail?q=service%3Dshop HTTP/1.0\r\nhost: localhost\r\n\r\n").unwrap();
+    let mut events = BufReader::new(tail).lines().map(Result::unwrap);
+    assert!(events.any(|line| line == "event: begin"));
+
+    // Both have records of the same times, so the cursor must also tell the collectors apart.
+    let (time, mut sent) = (now_ns(), Vec::new());
+    for (process, name) in both.iter().zip(["a", "b"]) {
+        let bodies: Vec<String> = (0..10).map(|number| format!("{name}{number}")).collect();
+        send_json(process, "/v1/logs", &logs_at((0..).zip(&bodies).map(|(place, body)| (time + place / 4, &**body))));
+        sent.extend(bodies);
+    }
+    both.iter().for_each(|process| finds(process, "service=shop", 20));
+    let (search, mut paged, mut cursor) = ("/api/v1/logs/search?q=service%3Dshop", Vec::new(), String::new());
+    for process in both.iter().cycle().take(20) {
+        let page = ask(process, &format!("{search}&limit=3{cursor}"));
+        paged.extend(bodies(&page));
+        let Some(next) = page["next"].as_str() else { break };
+        cursor = format!("&cursor={}", percent_encoded(next));
+    }
+    assert_eq!(paged, bodies(&ask(&both[1], search)));
+    paged.sort();
+    assert_eq!(paged, sent);
+
+    let begun = Instant::now();
+    let data = events.take_while(|_| begun.elapsed() < DEADLINE);
+    let data = data.filter_map(|line| serde_json::from_str::<Value>(line.strip_prefix("data: ")?).ok());
+    let mut tailed: Vec<String> = data.filter_map(|one| Some(one["body"].as_str()?.to_owned())).take(20).collect();
+    tailed.sort();
+    assert_eq!(tailed, sent);
+
+    for (process, (id, parent)) in both.iter().zip([("00000000000000a1", ""), ("00000000000000b1", "00000000000000a1")])
+    {
+        let (begin, end) = (now_ns().to_string(), (now_ns() + 1000).to_string());
+        let span = json!({ "traceId": TRACE, "spanId": id, "parentSpanId": parent, "name": "pay", "kind": 2,
+            "startTimeUnixNano": begin, "endTimeUnixNano": end });
+        let spans = json!([{ "resource": resource("till"), "scopeSpans": [{ "spans": [span] }] }]);
+        send_json(process, "/v1/traces", &json!({ "resourceSpans": spans }));
+    }
+    for process in &both {
+        eventually(process, "shown both spans", || {
+            get(process.web, &format!("/api/v1/traces/{TRACE}"), DEADLINE).unwrap().json().unwrap()["spans"]
+                .as_array()
+                .map(Vec::len)
+                == Some(2)
+        });
+        let calls = "sum(traces_spanmetrics_calls_total{service=\"till\"})";
+        eventually(process, "counted both spans", || value(process, None, calls) == "2");
+    }
+}
+
+#[test]
+fn promql_covers_both_collectors_and_keeps_tenants_apart() {
+    let fleet = Fleet::of_one_server();
+    let [shop, bank] = ["shop", "bank"].map(|name| new_token(name, "ingest,query", &[name]));
+    let file = fleet.dir.path().join("tokens.yaml");
+    write_tokens(&file, &[&shop, &bank]);
+    let [a, b] = ["a", "b"].map(|name| {
+        let more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));
+        let process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..fleet.plan(name) }).unwrap();
+        let is_ready = || get(process.web, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
+        eventually(&process, "become ready", is_ready);
+        process
+    });
+    let send = |process: &OutriggerProcess, token, service, length: u32| {
+        call_as(process.otlp_http, Some(token), "/v1/metrics", &gauge("queue.length", service, length));
+        call_as(process.otlp_http, Some(token), "/v1/logs", &logs_at([(now_ns(), &*length.to_string())]));
+    };
+    send(&a, &shop, "one", 1);
+    send(&a, &bank, "one", 10);
+    send(&b, &bank, "two", 20);
+    send(&b, &shop, "two", 2);
+    for process in [&a, &b] {
+        for (token, sum, newest_first) in [(&shop, "3", ["2", "1"]), (&bank, "30", ["20", "10"])] {
+            eventually(process, "summed both", || value(process, Some(token), "sum(queue_length)") == sum);
+            let search = || call_as(process.web, Some(token), "/api/v1/logs/search", &Value::Null);
+            eventually(process, "found the records of one tenant", || bodies(&search()) == newest_first);
+        }
+    }
+}
+
+#[test]
+fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
+    let mut fleet = Fleet::of_three_shards();
+    let wire = Wire::to(fleet.clickhouse.nodes[1].http).unwrap();
+    let (a, b) = (fleet.start("a"), start_ready(&plan_of(fleet.dir.path(), "b", wire.address)));
+    let [seen, unseen] = ["seen", "hidden"].map(|body| logs_at([(now_ns(), body)]));
+    send_json(&a, "/v1/logs", &seen);
+    finds(&b, "seen", 1);
+    send_json(&b, "/v1/logs", &seen);
+    // Here the first copy is the later one in ClickHouse.
+    wire.cut();
+    send_json(&b, "/v1/logs", &unseen);
+    send_json(&a, "/v1/logs", &unseen);
+    eventually(&a, "stored its copy", || count(&a, "hidden") == 1);
+    wire.restore();
+    fleet.revive();
+    [&a, &b].into_iter().for_each(|process| send_logs(process, &["last"]));
+    for process in [&a, &b] {
+        finds(process, "last", 2);
+        assert_eq!([count(process, "seen"), count(process, "hidden")], [1, 1]);
+    }
+}
+
+#[test]
+fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
+    let fleet = Fleet::of_one_server();
+    let [a, killed, stopped] = ["a", "killed", "stopped"].map(|name| fleet.start(name));
+    send_logs(&killed, &["kept"]);
+    finds(&a, "kept", 1);
+    send_logs(&stopped, &["kept"]);
+    stopped_cleanly(stopped);
+    finds(&a, "kept", 2);
+    let name = name_of(&killed);
+    killed.kill().unwrap();
+    sees(&a, &name, "behind");
+    eventually(&a, "named only the killed collector", || missing(&a) == json!([name]));
+    assert_eq!(count(&a, "kept"), 2);
+    assert!(ask(&a, "/api/v1/query?query=up")["warnings"].to_string().contains(&name));
+    let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
+    post(&a, "/api/v1/rules/saved/add", &rule);
+    let health = || ask(&a, "/api/v1/rules")["data"]["groups"][0]["rules"][0]["lastError"].to_string();
+    eventually(&a, "said that the rule lacks data", || {
+        health().contains(&format!("{name} may be missing: alerts will not resolve"))
+    });
+    for list in ["services", "operations?service=shop", "traces?query.service_name=shop"] {
+        let response = ask(&a, &format!("/api/v3/{list}"));
+        assert!(response["warnings"].to_string().contains(&name) && response["error"].is_null(), "{response}");
+    }
+    eventually(&a, "said that names are missing", || ask(&a, "/api/v1/names?q=shop")["cut_short"] == "missing");
+    let mut tail = TcpStream::connect(a.web).unwrap();
+    tail.set_read_timeout(Some(DEADLINE)).unwrap();
+    tail.write_all(b"GET /api/v1/logs/tail?q=none HTTP/1.0\r\nhost: localhost\r\n\r\n").unwrap();
+    let begun = Instant::now();
+    let mut lines = BufReader::new(tail).lines().map(Result::unwrap).take_while(|_| begun.elapsed() < DEADLINE);
+    assert!(lines.any(|line| line == "event: missing") && lines.next().unwrap().contains(&name));
+    let mut socket = TcpStream::connect(a.web).unwrap();
+    socket.set_read_timeout(Some(DEADLINE)).unwrap();
+    let request = "GET /loki/api/v1/tail?query=%7B%7D HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\n\
+        upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n";
+    socket.write_all(request.as_bytes()).unwrap();
+    let bytes = std::io::Read::bytes(BufReader::new(socket)).map(Result::unwrap);
+    let (mut bytes, mut heard) = (bytes.take_while(|_| begun.elapsed() < DEADLINE), Vec::new());
+    while !heard.ends_with(format!(r#"{{"streams":[],"warnings":["data from collector {name}"#).as_bytes()) {
+        heard.push(bytes.next().expect("Loki's tail names the collector"));
+    }
+    let _back = fleet.start("killed");
+    finds(&a, "kept", 2);
+    assert!(lines.any(|line| line == r#"data: {"missing":[]}"#));
+}
+
+#[test]
+fn deletes_hold_on_all_collectors_and_leave_the_shards() {
+    let mut fleet = Fleet::of_three_shards();
+    let (mut a, b) = (fleet.start("a"), fleet.start("b"));
+    for (process, service, length) in [(&a, "one", 1), (&b, "two", 2)] {
+        send_logs(process, &["gone", "kept"]);
+        for name in ["gone", "kept"] {
+            send_json(process, "/v1/metrics", &gauge(name, service, length));
+            let (name, pause) = (format!("{name}-{service}"), Duration::ZERO);
+            let plan = LoadPlan { name, senders: 1, records_per_request: 3, requests_max: 1, pause };
+            Senders::start_spans(process.otlp_http, &plan, &History::default()).join();
+        }
+    }
+    // Without a pause: a delete covers all that was acknowledged before it.
+    assert_eq!(post(&a, "/api/v1/logs/delete", &json!({ "q": "service=shop gone" }))["deleted"], 2);
+    assert_eq!(post(&b, "/api/v1/spans/delete", &json!({ "q": "load.id:gone*" }))["deleted"], 6);
+    assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "gone" }))["deleted"], 2);
+    let sums = |process: &OutriggerProcess| ["sum(gone)", "sum(kept)"].map(|query| value(process, None, query));
+    for process in [&a, &b] {
+        assert_eq!((count(process, "service=shop"), sums(process)), (2, ["".to_owned(), "3".to_owned()]));
+        let counted = format!("/api/v1/logs/query?q={}", percent_encoded("service=shop | stats count()"));
+        assert_eq!(ask(process, &counted)["rows"], json!([[2]]));
+    }
+    assert_eq!(all_spans(&mut a).len(), 6);
+    let sql = |sql: &str| fleet.clickhouse.nodes[2].sql(sql).unwrap();
+    assert_eq!(sql("SELECT count() FROM outrigger.otel_logs WHERE Tenant = 'default'"), "2");
+    assert_eq!(sql("SELECT count() FROM outrigger.otel_traces WHERE Tenant = 'default'"), "6");
+    assert_eq!(sql("SELECT sum(Value) FROM outrigger.metrics WHERE MetricName IN ('gone', 'kept')"), "3");
+
+    // What arrives later stays.
+    b.kill().unwrap();
+    let b = fleet.start("b");
+    send_logs(&b, &["gone"]);
+    send_json(&b, "/v1/metrics", &gauge("gone", "two", 7));
+    finds(&a, "service=shop", 3);
+    eventually(&a, "shown the later sample", || sums(&a) == ["7", "3"]);
+
+    // A sum over two of three shards would look right.
+    fleet.clickhouse.nodes[2].kill();
+    let response = get(a.web, "/api/v1/query?query=sum(kept)", DEADLINE).unwrap();
+    assert!(response.status == 503 && response.text().contains("ClickHouse"), "{}", response.text());
+}
+
+#[test]
+fn on_one_server_deleted_rows_are_removed() {
+    let fleet = Fleet::of_one_server();
+    let a = fleet.start("a");
+    send_logs(&a, &["secret", "kept"]);
+    send_json(&a, "/v1/metrics", &gauge("secret", "shop", 1));
+    assert_eq!(post(&a, "/api/v1/logs/delete", &json!({ "q": "secret" }))["deleted"], 1);
+    assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "secret" }))["deleted"], 1);
+    let sql = |sql: &str| fleet.clickhouse.nodes[0].sql(sql).unwrap();
+    eventually(&a, "had the rows removed", || {
+        sql("SELECT body FROM outrigger.logs WHERE tenant = 'default'") == "kept"
+            && sql("SELECT count() FROM outrigger.samples WHERE name = 'secret'") == "0"
+    });
+}
+
+#[test]
+fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
+    let fleet = Fleet::of_one_server();
+    let (mut a, b, mut sent) = (fleet.start("a"), fleet.start("b"), 0);
+    let mut send = |process: &OutriggerProcess| {
+        sent += 1;
+        let (start, end) = ((now_ns() - 1_000_000).to_string(), now_ns().to_string());
+        let point = json!({ "asInt": "1", "startTimeUnixNano": start, "timeUnixNano": end });
+        let sum = json!({ "aggregationTemporality": 1, "isMonotonic": true, "dataPoints": [point] });
+        let scopes = json!([{ "metrics": [{ "name": "orders", "sum": sum }] }]);
+        send_json(
+            process,
+            "/v1/metrics",
+            &json!({ "resourceMetrics": [{ "resource": resource("till"), "scopeMetrics": scopes }] }),
+        );
+        let span = json!({ "traceId": TRACE, "spanId": format!("{sent:016x}"), "name": "pay", "kind": 2,
+            "startTimeUnixNano": start, "endTimeUnixNano": end });
+        let spans = json!([{ "resource": resource("till"), "scopeSpans": [{ "spans": [span] }] }]);
+        send_json(process, "/v1/traces", &json!({ "resourceSpans": spans }));
+        sent.to_string()
+    };
+    // The kills come before the totals are in ClickHouse, and after.
+    for is_stored in [false, true, false] {
+        send(&b);
+        let all = send(&a);
+        let totals =
+            || ["sum(orders_total)", "sum(traces_spanmetrics_calls_total)"].map(|query| value(&b, None, query));
+        let shown = || {
+            testkit::eventually(&format!("both totals are {all}"), || {
+                let totals = totals();
+                totals.iter().all(|total| *total == all).then_some(()).ok_or_else(|| totals.join(", "))
+            })
+        };
+        if is_stored {
+            shown();
+        }
+        a.kill().unwrap();
+        a = fleet.start("a");
+        shown();
+    }
+    [a, b].into_iter().for_each(stopped_cleanly);
+}

@@ -1,0 +1,134 @@
+//! The test scripts of Prometheus give the same results from three shards as from the embedded store.
+//!
+//! The suite `promql` checks the results themselves. Here each state of a script's series is a tenant in both stores.
+
+use super::Fleet;
+use super::contract::{KEEP, client_of};
+use basics::{GIB, MemoryBudget, OsDisk, TenantId, TenantName, Timestamp};
+use clickhouse_store::{ClickHouseStore, KnownSeries, Run, SampleInsert};
+use metric_store::{MetricStore, StoredSamples};
+use model::{CollectorId, LabelSet, QueryWatch, Sample, SampleValue, SeriesError, SeriesSource};
+use promql::notation::{self, Item};
+use promql::{Alone, Engine, Query, Settings, Steps};
+use service::SystemClock;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The series that are loaded, each with its interval, and the lines `eval ...` that follow.
+#[derive(Clone, Default)]
+struct Case {
+    series: Vec<(LabelSet, i64, Vec<Item>)>,
+    evaluations: Vec<String>,
+}
+
+/// Never ends a query.
+struct Patient;
+
+impl QueryWatch for Patient {
+    fn worked(&self, _: usize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, _: isize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+}
+
+fn milliseconds(text: &str) -> i64 {
+    let positive = |text: &str| notation::duration_ms(text).unwrap_or_else(|| 1_000 * text.parse::<i64>().unwrap());
+    text.strip_prefix('-').map_or_else(|| positive(text), |text| -positive(text))
+}
+
+fn cases_of(script: &str) -> Vec<Case> {
+    let (mut all, mut interval) = (vec![Case::default()], None);
+    for line in script.lines().map(str::trim) {
+        let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
+        if word == "clear" {
+            all.push(Case::default());
+        } else if ["load", "load_with_nhcb"].contains(&word) {
+            all.push(Case { series: all.last().unwrap().series.clone(), evaluations: Vec::new() });
+            interval = Some(milliseconds(rest.trim()));
+        } else if word == "eval" {
+            all.last_mut().unwrap().evaluations.push(rest.to_owned());
+        } else if line.is_empty() || line.starts_with('#') {
+            interval = None;
+        } else if let Some(interval) = interval.filter(|_| !line.contains("@st ")) {
+            let (labels, items) = notation::labels(line).unwrap();
+            all.last_mut().unwrap().series.push((labels, interval, notation::items(items).unwrap()));
+        }
+    }
+    all.retain(|case| !case.evaluations.is_empty());
+    all
+}
+
+fn write(store: &MetricStore, tenant: TenantId, case: &Case) {
+    store.write(tenant, |sink| {
+        for (labels, interval, items) in &case.series {
+            let series = sink.series(labels).unwrap();
+            for (step, item) in (0..).zip(items) {
+                let value = match item {
+                    Item::Gap => continue,
+                    Item::Value(value) => SampleValue::Float(*value),
+                    Item::Histogram(histogram, _) => SampleValue::Histogram(histogram),
+                };
+                assert!(sink.append_sample(series, Sample { time_ms: step * interval, start_ms: 0, value }));
+            }
+        }
+    });
+}
+
+/// Evaluates `instant at 5m QUERY` or `range from 0 to 5m step 1m QUERY`.
+fn evaluate(source: &dyn SeriesSource, line: &str) -> String {
+    let is_instant = line.starts_with("instant");
+    let engine = Engine { source, watch: &Patient, workers: &Alone, settings: &Settings::default() };
+    let words = Vec::from_iter(line.splitn(if is_instant { 4 } else { 8 }, char::is_whitespace));
+    let time = |word: usize| milliseconds(words[word]);
+    let result = Query::parse(words.last().unwrap()).and_then(|query| match is_instant {
+        true => engine.instant(&query, time(2)),
+        false => engine.range(&query, Steps { first_ms: time(2), last_ms: time(4), step_ms: time(6) }),
+    });
+    format!("{:?}", result.map(|output| (output.value, output.warnings, output.infos)))
+}
+
+#[test]
+fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
+    let folder = std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").expect("`cargo xtask test clickhouse` names the scripts");
+    let mut paths = Vec::from_iter(Path::new(&folder).read_dir().unwrap().map(|entry| entry.unwrap().path()));
+    paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
+    let cases = Vec::from_iter(paths.iter().flat_map(|path| cases_of(&std::fs::read_to_string(path).unwrap())));
+    let (fleet, runtime) = (Fleet::of_three_shards(), tokio::runtime::Runtime::new().unwrap());
+    let [embedded, writer, reader] = ["embedded", "writer", "reader"].map(|name| {
+        MetricStore::open(Arc::new(OsDisk), &fleet.dir.path().join(name), Default::default(), &MemoryBudget::new(GIB))
+            .unwrap()
+    });
+    let client = client_of(&fleet.clickhouse);
+    let shards = runtime.block_on(async { ClickHouseStore::new(client.clone(), Arc::new(SystemClock::new())) });
+    writer.continue_in(Arc::new(shards.clone()), CollectorId(1), StoredSamples::default());
+    reader.continue_in(Arc::new(shards.clone()), CollectorId(2), StoredSamples::default());
+    for (number, case) in (0..).zip(&cases) {
+        [&embedded, &writer].into_iter().for_each(|store| write(store, TenantId(number), case));
+    }
+    let batch = writer.take_batch(Timestamp(0)).unwrap();
+    let (mut insert, mut known) = (SampleInsert::new(CollectorId(1), batch.sequence), KnownSeries::default());
+    batch.read(0, &mut |tenant, labels, samples| {
+        insert.add((&format!("t{}", tenant.0).parse().unwrap(), KEEP), labels, samples, &mut known);
+        true
+    });
+    runtime.block_on(async {
+        insert.send(&client, Run(1)).await.unwrap();
+        insert.commit(Run(1)).publish(&client).await.unwrap();
+    });
+
+    let (mut differences, mut with_series) = (Vec::new(), 0);
+    for (tenant, case) in (0..).map(TenantId).zip(&cases) {
+        runtime.block_on(shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId))).unwrap();
+        let [own, other] = [&embedded, &reader].map(|store| store.snapshot(tenant));
+        for line in &case.evaluations {
+            let [want, got] = [&own, &other].map(|snapshot| evaluate(snapshot, line));
+            with_series += usize::from(got.contains("labels"));
+            differences.extend((want != got).then(|| format!("{line}: {got:.300} instead of {want:.300}")));
+        }
+    }
+    assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), differences.join("\n"));
+    assert!(with_series > 1_000, "only {with_series} evaluations have series");
+}

@@ -1,0 +1,149 @@
+//! One collector evaluates rules for all, and what is saved at one holds on all.
+
+use super::{Fleet, name_of};
+use crate::calls::{ask, eventually, gauge, post, send_json};
+use crate::endings::{start_ready, stopped_cleanly};
+use crate::rules::webhook;
+use serde_json::{Value, json};
+use std::fs;
+use std::sync::mpsc::Receiver;
+use testkit::DEADLINE;
+use testkit::outrigger_process::OutriggerProcess;
+
+const RULES: &str = "groups: [{ name: shop, interval: 1s, rules: [{ alert: QueueLong, expr: 'queue_length > 10' }] }]";
+const EVALUATES: &str = "this collector now evaluates rules for all collectors";
+
+fn firing(process: &OutriggerProcess) -> usize {
+    let alerts = ask(process, "/api/v1/alerts")["data"]["alerts"].take();
+    alerts.as_array().unwrap().iter().filter(|alert| alert["state"] == "firing").count()
+}
+
+/// Starts a collector with a webhook of its own, which shows who has sent a notification.
+fn start_with_webhook(fleet: &Fleet, name: &str) -> (OutriggerProcess, Receiver<Value>) {
+    let rules = fleet.dir.path().join(format!("rules-of-{name}.yml"));
+    fs::write(&rules, RULES).unwrap();
+    let ((hook, heard), mut plan) = (webhook(0), fleet.plan(name));
+    let settings = json!({ "files": [rules], "webhooks": [format!("http://{hook}/")] });
+    plan.collector_yaml.push_str(&format!("  rules: {settings}\n"));
+    (start_ready(&plan), heard)
+}
+
+/// The alerts that a webhook has got since the last call, such as `firing shop`.
+fn notified(webhook: &Receiver<Value>) -> Vec<String> {
+    let alerts = webhook.try_iter().flat_map(|told| told["alerts"].as_array().unwrap().clone());
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    alerts.map(|alert| format!("{} {}", text(&alert["status"]), text(&alert["labels"]["job"]))).collect()
+}
+
+#[test]
+fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences() {
+    let fleet = Fleet::of_three_shards();
+    let (a, from_a) = start_with_webhook(&fleet, "a");
+    eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
+    let [(b, from_b), (c, from_c)] = ["b", "c"].map(|name| start_with_webhook(&fleet, name));
+    let matchers = json!([{ "name": "job", "value": "silenced" }]);
+    post(&b, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
+    eventually(&a, "shown the silence", || ask(&a, "/api/v1/silences")["silences"][0]["reason"] == "known");
+    let set_length = |service, length| send_json(&c, "/v1/metrics", &gauge("queue.length", service, length));
+    // The silenced alert fires no later than the other.
+    ["silenced", "early"].into_iter().for_each(|service| set_length(service, 17));
+    let mut told = Vec::new();
+    eventually(&a, "notified", || {
+        told.extend(notified(&from_a));
+        !told.is_empty()
+    });
+    eventually(&b, "shown both alerts", || firing(&b) == 2);
+    assert_eq!(told, ["firing early"]);
+
+    assert!(notified(&from_a).iter().all(|told| told == "firing early"));
+    assert_eq!([notified(&from_b), notified(&from_c)].concat(), [""; 0]);
+
+    // An alert begins while no collector evaluates.
+    a.kill().unwrap();
+    set_length("late", 17);
+    let mut told = [Vec::new(), Vec::new()];
+    let mut has_heard = |wanted: &str| {
+        told.iter_mut().zip([&from_b, &from_c]).for_each(|(told, webhook)| told.extend(notified(webhook)));
+        told.concat().iter().any(|told| told == wanted)
+    };
+    eventually(&b, "notified of the new alert", || has_heard("firing late"));
+    // While a collector is missing, no alert resolves.
+    let _back = fleet.start("a");
+    set_length("late", 3);
+    eventually(&b, "notified of its end", || has_heard("resolved late"));
+    assert!(told.iter().any(Vec::is_empty), "both collectors have notified: {told:?}");
+    // As after a restart, the alert that fired before may be sent again.
+    let news: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
+    assert_eq!(news, ["firing late", "resolved late"]);
+}
+
+#[test]
+fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
+    let fleet = Fleet::of_one_server();
+    let (a, from_a) = start_with_webhook(&fleet, "a");
+    eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
+    let (b, from_b) = start_with_webhook(&fleet, "b");
+    send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 17));
+    let fired = from_a.recv_timeout(DEADLINE).unwrap();
+    assert_eq!(fired["status"], "firing");
+    for process in [&a, &b] {
+        eventually(process, "shown the alert", || firing(process) == 1);
+    }
+    assert!(!b.printed().contains(EVALUATES) && from_b.try_recv().is_err(), "{}", b.printed());
+
+    stopped_cleanly(a);
+    eventually(&b, "taken the rules over", || b.printed().contains(EVALUATES));
+    assert_eq!(firing(&b), 1);
+    send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 3));
+    // As after a restart, the alert may be sent again, but it is still the same alert.
+    let mut told = std::iter::repeat_with(|| from_b.recv_timeout(DEADLINE).unwrap()).take(3);
+    let ended = told.find(|told| told["status"] == "resolved").unwrap();
+    assert_eq!(ended["alerts"][0]["startsAt"], fired["alerts"][0]["startsAt"]);
+}
+
+#[test]
+fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
+    let fleet = Fleet::of_one_server();
+    let (a, b) = (fleet.start("a"), fleet.start("b"));
+    post(&a, "/api/v1/views", &json!({ "name": "first", "path": "/ui/logs?q=first" }));
+    post(&b, "/api/v1/views", &json!({ "name": "second", "path": "/ui/logs?q=second" }));
+    let matchers = json!([{ "name": "alertname", "value": "Fails" }]);
+    post(&a, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
+    let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
+    post(&b, "/api/v1/rules/saved/add", &rule);
+    for process in [&a, &b] {
+        eventually(process, "shown all that was saved", || {
+            ask(process, "/api/v1/views")["views"].as_array().unwrap().len() == 2
+                && ask(process, "/api/v1/silences")["silences"][0]["reason"] == "known"
+                && ask(process, "/api/v1/rules/saved")["yaml"].to_string().contains("Fails")
+        });
+    }
+}
+
+#[test]
+fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ() {
+    let fleet = Fleet::of_one_server();
+    let always = "groups: [{ name: shop, interval: 1s, rules: [{ alert: Always, expr: 'vector(1)' }] }]";
+    let start_with = |name: &str, rules: &str| {
+        let mut plan = fleet.plan(name);
+        fs::write(plan.work_dir.join("rules.yml"), rules).unwrap();
+        plan.collector_yaml.push_str("  rules: { files: [rules.yml] }\n");
+        start_ready(&plan)
+    };
+    let opened_alert = |process: &OutriggerProcess| {
+        let listed = ask(process, "/api/v1/alerting")["alerts"][0]["id"].clone();
+        ask(process, &format!("/api/v1/alerting?open={}", listed.as_str().unwrap_or_default()))["alerts"][0].clone()
+    };
+    let a = start_with("a", always);
+    eventually(&a, "shown its deliveries", || opened_alert(&a)["deliveries"] == json!([]));
+    let b = start_with("b", &always.replace("Always", "Never"));
+    eventually(&b, "named the sender", || opened_alert(&b)["sent_by"] == name_of(&a));
+    assert!(opened_alert(&b)["deliveries"].is_null() && opened_alert(&a)["sent_by"].is_null());
+    let problems = |process| ask(process, "/api/v1/alerting")["problems"].to_string();
+    eventually(&b, "warned", || {
+        problems(&b).contains("differ") && b.printed().contains("this collector's rule files differ")
+    });
+    assert_eq!(problems(&a), "[]");
+    fs::write(fleet.plan("b").work_dir.join("rules.yml"), always).unwrap();
+    eventually(&b, "ended the warning", || problems(&b) == "[]");
+}
