@@ -23,15 +23,50 @@ const RECORDS_PER_REQUEST: u64 = 500;
 /// The plain inserts are as large as those of the collector.
 const PLAIN_INSERTS: u64 = 43;
 
-/// The kind of table that the OpenTelemetry Collector's exporter creates: strings in maps, with Bloom filters.
-const PLAIN_TABLE: &str = "CREATE TABLE default.plain (
-    time DateTime64(9) CODEC(Delta, ZSTD(1)), trace String CODEC(ZSTD(1)), span String CODEC(ZSTD(1)),
+/// The kind of table that the OpenTelemetry Collector's exporter creates: strings in maps.
+const PLAIN_COLUMNS: &str = "time DateTime64(9) CODEC(Delta, ZSTD(1)), trace String CODEC(ZSTD(1)), span String CODEC(ZSTD(1)),
     level LowCardinality(String) CODEC(ZSTD(1)), severity UInt8, service LowCardinality(String) CODEC(ZSTD(1)), body String CODEC(ZSTD(1)),
-    resource Map(LowCardinality(String), String) CODEC(ZSTD(1)), attributes Map(LowCardinality(String), String) CODEC(ZSTD(1)),
-    INDEX a trace TYPE bloom_filter(0.001) GRANULARITY 1, INDEX b body TYPE tokenbf_v1(32768, 3, 0) GRANULARITY 8,
-    INDEX c mapKeys(resource) TYPE bloom_filter(0.01) GRANULARITY 1, INDEX d mapValues(resource) TYPE bloom_filter(0.01) GRANULARITY 1,
-    INDEX e mapKeys(attributes) TYPE bloom_filter(0.01) GRANULARITY 1, INDEX f mapValues(attributes) TYPE bloom_filter(0.01) GRANULARITY 1
-) ENGINE = MergeTree PARTITION BY toDate(time) ORDER BY (service, toDateTime(time), time)";
+    resource Map(LowCardinality(String), String) CODEC(ZSTD(1)), attributes Map(LowCardinality(String), String) CODEC(ZSTD(1))";
+
+/// The indexes of such a table, and the names of the figures that compare with it.
+struct PlainTable {
+    name: &'static str,
+    figures: [&'static str; 2],
+    of_trace: &'static str,
+    of_maps: &'static str,
+    of_body: &'static str,
+}
+
+/// Since its version 0.151, the exporter creates text indexes on ClickHouse 26.2 and later, and Bloom filters on older servers
+/// (pull request 47720 of opentelemetry-collector-contrib).
+const PLAIN_TABLES: [PlainTable; 2] = [
+    PlainTable {
+        name: "with_text_indexes",
+        figures: ["clickhouse_cpu_over_plain_text", "clickhouse_bytes_over_plain_text"],
+        of_trace: "text(tokenizer = 'array')",
+        of_maps: "text(tokenizer = 'array')",
+        of_body: "text(tokenizer = 'splitByNonAlpha')",
+    },
+    PlainTable {
+        name: "with_bloom_filters",
+        figures: ["clickhouse_cpu_over_plain_bloom", "clickhouse_bytes_over_plain_bloom"],
+        of_trace: "bloom_filter(0.001) GRANULARITY 1",
+        of_maps: "bloom_filter(0.01) GRANULARITY 1",
+        of_body: "tokenbf_v1(32768, 3, 0) GRANULARITY 8",
+    },
+];
+
+impl PlainTable {
+    fn sql(&self) -> String {
+        let PlainTable { name, of_trace, of_maps, of_body, .. } = self;
+        format!(
+            "CREATE TABLE default.{name} ({PLAIN_COLUMNS}, INDEX a trace TYPE {of_trace}, INDEX b lower(body) TYPE {of_body},
+                INDEX c mapKeys(resource) TYPE {of_maps}, INDEX d mapValues(resource) TYPE {of_maps},
+                INDEX e mapKeys(attributes) TYPE {of_maps}, INDEX f mapValues(attributes) TYPE {of_maps}
+            ) ENGINE = MergeTree PARTITION BY toDate(time) ORDER BY (toStartOfFiveMinutes(time), service, time)"
+        )
+    }
+}
 
 /// Sends records of the last half minute to each collector at a steady rate, and waits until ClickHouse has them.
 fn load(collectors: &[OutriggerProcess], rate: u64) -> io::Result<u64> {
@@ -108,31 +143,31 @@ pub(super) fn insert(run: &mut Run) -> io::Result<()> {
         post("/", sql.as_bytes())
     };
     let inserts = (0..PLAIN_INSERTS).map(rows).collect::<io::Result<Vec<_>>>()?;
-    node.sql(PLAIN_TABLE)?;
-    let before = servers.cpu()?[0];
-    for rows in &inserts {
-        post("/?async_insert=0&query=INSERT+INTO+default.plain+FORMAT+RowBinary", rows)?;
-        thread::sleep(Duration::from_millis(300));
-    }
-    servers.settle()?;
-    let plain = servers.cpu()?[0].saturating_sub(before);
-    if servers.number("SELECT count() FROM default.plain")? != records as f64 {
-        return Err(io::Error::other("the plain table lacks records"));
-    }
-    ["outrigger.logs", "default.plain"]
-        .iter()
-        .try_for_each(|table| node.sql(&format!("OPTIMIZE TABLE {table} FINAL")).map(drop))?;
-    let bytes = |tables: &str| {
-        servers.number(&format!("SELECT sum(bytes_on_disk) / {records} FROM system.parts WHERE active AND {tables}"))
+    let merged_bytes = |table: &str, counted: &str| {
+        node.sql(&format!("OPTIMIZE TABLE {table} FINAL"))?;
+        servers.number(&format!("SELECT sum(bytes_on_disk) / {records} FROM system.parts WHERE active AND {counted}"))
     };
-    let (own_bytes, plain_bytes) =
-        (bytes("database = 'outrigger' AND table NOT IN ('samples', 'series')")?, bytes("table = 'plain'")?);
+    let own_bytes = merged_bytes("outrigger.logs", "database = 'outrigger' AND table NOT IN ('samples', 'series')")?;
     let sent = inserts.iter().map(|rows| rows.len() as u64).sum::<u64>() / records;
     run.report.line(&format!(
-        "insert: {records} records of {sent} bytes; the collector took {collector_cpu:.1?}; ClickHouse {own:.1?} and {own_bytes:.0} bytes a record, \
-         for plain inserts {plain:.1?} and {plain_bytes:.0}"
+        "insert: {records} records of {sent} bytes; the collector took {collector_cpu:.1?}; ClickHouse {own:.1?} and {own_bytes:.0} bytes a record"
     ));
-    run.put("clickhouse_cpu_over_plain", own.div_duration_f64(plain), INSERT_GOAL);
-    run.put("clickhouse_bytes_over_plain", own_bytes / plain_bytes, INSERT_GOAL);
+    for table @ PlainTable { name, figures: [of_cpu, of_bytes], .. } in PLAIN_TABLES {
+        node.sql(&table.sql())?;
+        let before = servers.cpu()?[0];
+        for rows in &inserts {
+            post(&format!("/?async_insert=0&query=INSERT+INTO+default.{name}+FORMAT+RowBinary"), rows)?;
+            thread::sleep(Duration::from_millis(300));
+        }
+        servers.settle()?;
+        let cpu = servers.cpu()?[0].saturating_sub(before);
+        if servers.number(&format!("SELECT count() FROM default.{name}"))? != records as f64 {
+            return Err(io::Error::other("the plain table lacks records"));
+        }
+        let bytes = merged_bytes(&format!("default.{name}"), &format!("table = '{name}'"))?;
+        run.report.line(&format!("insert: the plain table {name} took {cpu:.1?} and {bytes:.0} bytes a record"));
+        run.put(of_cpu, own.div_duration_f64(cpu), INSERT_GOAL);
+        run.put(of_bytes, own_bytes / bytes, INSERT_GOAL);
+    }
     Ok(())
 }

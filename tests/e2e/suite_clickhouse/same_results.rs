@@ -1,10 +1,11 @@
 //! The demo's telemetry gives the same responses from three shards as from the embedded store.
 
 use super::{json, plan_of, three_shards};
+use crate::calls::{now_ns, resource, send_json};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::ways_in::{now, start};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::time::Duration;
 use testkit::eventually;
 use testkit::http_client::percent_encoded;
@@ -172,4 +173,52 @@ fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
     });
     assert_eq!(shards, embedded);
     assert!(shards.iter().filter(|line| line.ends_with("place 1")).count() >= 4, "{shards:#?}");
+}
+
+#[test]
+fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
+    const MINUTE: u128 = 60_000_000_000;
+    let fleet = super::Fleet::of_one_server();
+    let mut plan = fleet.plan("a");
+    plan.collector_yaml += "  query: { timeout: 5m, memory: 16MiB }\n";
+    let [small, embedded] = [start_ready(&plan), start(fleet.dir.path(), "")];
+    let first = (now_ns() / MINUTE - 30) * MINUTE;
+    // 800 operations, each with three spans in each of 25 minutes.
+    for service in 0..20_u128 {
+        let span = |number: u128| {
+            let (id, time) = (1 + service * 3_000 + number, first + number / 120 * MINUTE + number);
+            json!({
+                "traceId": format!("{id:032x}"), "spanId": format!("{id:016x}"), "name": format!("GET /{}", number % 40), "kind": 2,
+                "startTimeUnixNano": time.to_string(), "endTimeUnixNano": (time + (1_000_000 << (number / 40 % 3))).to_string(),
+                "attributes": [{ "key": "customer", "value": { "intValue": (id % 7_001).to_string() } }],
+            })
+        };
+        let scopes = json!([{ "spans": Vec::from_iter((0..3_000).map(span)) }]);
+        let request =
+            json!({ "resourceSpans": [{ "resource": resource(&format!("s{service}")), "scopeSpans": scopes }] });
+        [&small, &embedded].into_iter().for_each(|process| send_json(process, "/v1/traces", &request));
+    }
+    let query = |text: &str| format!("/api/v1/spans/query?q={}", percent_encoded(text));
+    for process in [&small, &embedded] {
+        eventually("all spans are stored", || {
+            json(process.web, &query("* | stats count()"))["rows"].to_string().contains("60000")
+        });
+    }
+    let range = format!("&start={}&end={}", first / 1_000_000_000, (first + 25 * MINUTE) / 1_000_000_000);
+    let of_customers = query("* | stats count() as spans by customer | stats count(), sum(spans), max(spans)");
+    for (target, bytes_min) in [("/api/v1/services/series?interval=1m".to_owned(), 1_800_000), (of_customers, 600_000)]
+    {
+        let [mut own, other] =
+            [&small, &embedded].map(|process| json(process.web, &format!("{target}{range}&explain=true")));
+        let fetched = own["explain"]["clickhouse"].take();
+        assert!(
+            fetched["rows"].as_u64().unwrap() < 8_000 && fetched["bytes"].as_u64().unwrap() > bytes_min,
+            "{fetched}"
+        );
+        let [own, other] = [own, other].map(|mut response| {
+            response["explain"].take();
+            comparable(response)
+        });
+        assert_eq!(difference(&own, &other, &target), None);
+    }
 }

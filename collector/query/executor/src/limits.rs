@@ -69,6 +69,8 @@ pub(crate) const PATTERN_SHAPES_MAX: usize = 20;
 
 /// The most records of the first pages that a scan fetches from a database; the last number is that of all further pages.
 pub(crate) const PAGE_RECORDS: [usize; 3] = [512, 4_096, 16_384];
+/// A search for few records first fetches this many more than it wants.
+pub(crate) const PAGE_MARGIN_RECORDS: usize = 16;
 /// A page ends early at a share of the free memory, within these bounds in bytes.
 pub(crate) const PAGE_SHARE_OF_MEMORY: u64 = 16;
 pub(crate) const PAGE_BYTES: std::ops::RangeInclusive<u64> = 128 << 10..=8 << 20;
@@ -76,7 +78,7 @@ pub(crate) const PAGE_BYTES: std::ops::RangeInclusive<u64> = 128 << 10..=8 << 20
 pub(crate) const PAGE_MEMORY_PER_BYTE: u64 = 4;
 /// Most pages that a scan keeps in memory. It fetches an earlier one again if it needs that.
 pub(crate) const FETCHED_PAGES_MAX: usize = 4;
-/// The longest response of a database with counts. With more groups, the records are fetched instead.
+/// The most bytes that a database may return for one group of counts, or for the families of spans. Beyond it, the records are fetched instead.
 pub(crate) const COUNTS_BYTES_MAX: u64 = 64 << 20;
 /// Such a response and its decoded form take about this many times its size.
 pub(crate) const COUNTS_MEMORY_PER_BYTE: u64 = 4;

@@ -31,7 +31,7 @@ use basics::Reservation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, SharedVerdicts, Stop};
 use model::{Environment, Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
-use record_store::{Counts, Snapshot, SpanCounts, TimeSlots};
+use record_store::{Counts, Snapshot, SpanCounts, TakeCounts, TimeSlots};
 
 /// A filter and the sources that may hold its matches.
 #[derive(Debug)]
@@ -139,6 +139,17 @@ impl Scan {
         guard: &QueryGuard,
     ) -> Option<(Counts, Reservation)> {
         self.sources.take_counts(grouping, guard)
+    }
+
+    /// Like [`Scan::take_counts`], but passes the counts on in portions, so they need not fit into memory together. After `None`, the
+    /// caller must discard the portions: the scan reads all records.
+    pub fn pass_counts(
+        &mut self,
+        grouping: (&[model::Field], &TimeSlots, SpanCounts),
+        guard: &QueryGuard,
+        take: TakeCounts<'_>,
+    ) -> Option<()> {
+        self.sources.pass_counts(grouping, guard, take)
     }
 
     /// Why some source could not be read, if so.

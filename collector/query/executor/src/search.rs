@@ -115,6 +115,7 @@ fn stage_starts(snapshot: &Snapshot, window: &Window) -> Vec<Timestamp> {
 fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
     let mut result = SearchResult::default();
     let mut newest = Newest::new(limit);
+    scan.sources.expect(limit);
     let progress = scan.newest_first(&mut newest, guard);
     result.scanned = progress.scanned;
     result.matched = progress.matched;

@@ -66,6 +66,8 @@ pub(crate) struct Counts {
 
 /// The numbers of shares to try. More are used when the spans of one do not fit into memory.
 const SHARES: [u64; 4] = [1, 4, 16, 64];
+/// What is kept of each group that a database has counted, until its last portion.
+const COUNTED_GROUP_BYTES: u64 = 40;
 /// A table passed its checksum but cannot be decoded, or cannot be read after others of its piece were counted.
 const UNUSABLE_SUMMARY: Stop = Stop::CutShort(CutShort::Damaged);
 
@@ -130,6 +132,10 @@ impl Counter<'_> {
         let mut scan = Scan::new(snapshot, &filter, window, guard)?;
         let (counted, mut stop) =
             if share == Share::ALL { traffic.add_counted(&mut scan, wanted, guard) } else { (0, None) };
+        if stop.is_some() {
+            (traffic.scanned, traffic.cut_short) = (counted, scan.flaw());
+            return Ok(stop);
+        }
         let mut pieces = Vec::new();
         let accept = |piece: &SummarizedPiece| {
             if !uses_summaries {
@@ -158,9 +164,8 @@ impl Counter<'_> {
 }
 
 impl Traffic {
-    /// Adds the spans that a database counts. Returns their number, and why the counts are incomplete.
+    /// Adds the spans that a database counts, before any others. Returns their number, and why the counts are incomplete.
     fn add_counted(&mut self, scan: &mut Scan, wanted: Wanted<'_>, guard: &QueryGuard) -> (u64, Option<Stop>) {
-        let Counts { classifier, totals, courses, calls } = &mut self.counts;
         let (slots, spans) = match wanted {
             Wanted::Requests | Wanted::Operations(_) => (TimeSlots::ONE, SpanCounts::Classes),
             Wanted::Calls => (TimeSlots::ONE, SpanCounts::Calls),
@@ -168,25 +173,20 @@ impl Traffic {
                 (TimeSlots::Even { origin: 0, width }, SpanCounts::Courses)
             }
         };
-        let fields = Vec::from_iter(classifier.has_names().then_some(Field::Record(RecordField::Name)));
-        let Some((counts, _memory)) = scan.take_counts((&fields, &slots, spans), guard) else { return (0, None) };
-        let mut numbers = Vec::new();
-        for (columns, row, group) in counts.groups() {
-            let Some(class) = classifier.class_of_stored(&group.class, columns.body().value(row)) else {
-                return (0, Some(UNUSABLE_SUMMARY));
-            };
-            numbers.push(class);
-            for slot in &group.slots {
-                if spans == SpanCounts::Courses {
-                    courses.add_counted(class, slot)
-                } else {
-                    totals.add_counted(class, slot)
-                }
-                calls.add_unpaired((class, group.roles), &slot.durations, &classifier.classes);
-            }
+        let fields = Vec::from_iter(self.counts.classifier.has_names().then_some(Field::Record(RecordField::Name)));
+        let (mut numbers, mut counted, mut stop) = (Vec::new(), 0, None);
+        let passed = scan.pass_counts((&fields, &slots, spans), guard, &mut |portion| {
+            let memory = guard.reserve(portion.memory_bytes() + numbers.len() as u64 * COUNTED_GROUP_BYTES);
+            let added = memory.and_then(|_memory| self.counts.add_portion(&portion, spans, &mut numbers));
+            counted += if added.is_ok() { portion.records() } else { 0 };
+            stop = added.and_then(|()| self.charge()).err();
+            stop.is_none().then_some(())
+        });
+        if passed.is_none() && stop.is_none() {
+            self.counts = Counts::new(wanted, Share::ALL);
+            return (0, self.charge().err());
         }
-        counts.families.iter().for_each(|family| calls.add_family(family, &numbers, &classifier.classes));
-        (counts.records(), self.charge().err())
+        (counted, stop)
     }
 
     /// Adds the tables of a piece. False when its spans must be read instead.
@@ -305,6 +305,30 @@ impl Counts {
     /// The classes that the counts refer to.
     pub(crate) fn classes(&self) -> &Classes {
         &self.classifier.classes
+    }
+
+    /// Adds what a database has counted. `numbers` are the classes of its groups so far.
+    fn add_portion(
+        &mut self,
+        portion: &record_store::Counts,
+        spans: SpanCounts,
+        numbers: &mut Vec<u32>,
+    ) -> Result<(), Stop> {
+        let Counts { classifier, totals, courses, calls } = self;
+        for (columns, row, group) in portion.groups() {
+            let class = classifier.class_of_stored(&group.class, columns.body().value(row)).ok_or(UNUSABLE_SUMMARY)?;
+            numbers.push(class);
+            for slot in &group.slots {
+                if spans == SpanCounts::Courses {
+                    courses.add_counted(class, slot)
+                } else {
+                    totals.add_counted(class, slot)
+                }
+                calls.add_unpaired((class, group.roles), &slot.durations, &classifier.classes);
+            }
+        }
+        portion.families.iter().for_each(|family| calls.add_family(family, numbers, &classifier.classes));
+        Ok(())
     }
 
     /// Forgets what summaries have counted in other environments.

@@ -75,8 +75,8 @@ pub(crate) enum Shards {
 #[derive(Debug)]
 pub(crate) struct Rows {
     pub(crate) bytes: Vec<u8>,
-    /// False when the rest was not read; the last row may then be cut.
-    pub(crate) is_whole: bool,
+    /// What was not read; the last row may then be cut. Dropping it cancels the read.
+    pub(crate) rest: Option<Incoming>,
 }
 
 impl Client {
@@ -138,7 +138,7 @@ impl Client {
         let header = header.unwrap_or_else(|| (http::header::CONTENT_LENGTH, "0".to_owned()));
         let run = async {
             let body = self.send(&query, header, rows.unwrap_or_default()).await?;
-            self.read(body, LOOKUP_BYTES_MAX).await.map(drop)
+            self.read(body, Vec::new(), LOOKUP_BYTES_MAX).await.map(drop)
         };
         tokio::time::timeout(WRITE_TIMEOUT, run).await.map_err(|error| self.unreachable(error))?
     }
@@ -166,7 +166,7 @@ impl Client {
         };
         let form = fields.map(field).collect::<String>() + &format!("--{BOUNDARY}--\r\n");
         let header = (CONTENT_TYPE, format!("multipart/form-data; boundary={BOUNDARY}"));
-        self.read(self.send(&query, header, form.into()).await?, bytes_max).await
+        self.read(self.send(&query, header, form.into()).await?, Vec::new(), bytes_max).await
     }
 
     /// Reads all rows of a statement about the small tables.
@@ -179,7 +179,7 @@ impl Client {
         let rows =
             tokio::time::timeout(LOOKUP_TIMEOUT, self.select(statement, shards, LOOKUP_TIMEOUT, LOOKUP_BYTES_MAX));
         match rows.await.map_err(|error| self.unreachable(error))?? {
-            Rows { is_whole: false, .. } => Err(ClickHouseError::Malformed("it is too long")),
+            Rows { rest: Some(_), .. } => Err(ClickHouseError::Malformed("it is too long")),
             Rows { bytes, .. } => RowReader(&bytes).all(row).ok_or(ClickHouseError::Malformed("a row is invalid")),
         }
     }
@@ -196,24 +196,33 @@ impl Client {
             None if head.status.is_success() && head.headers.contains_key("x-clickhouse-summary") => Ok(body),
             None => Err(ClickHouseError::OtherServer { url: self.settings.url.clone(), status: head.status.as_u16() }),
             Some(code) => {
-                let text = self.read(body, ERROR_BYTES_MAX as u64).await.map(|rows| rows.bytes).unwrap_or_default();
+                let text = self
+                    .read(body, Vec::new(), ERROR_BYTES_MAX as u64)
+                    .await
+                    .map(|rows| rows.bytes)
+                    .unwrap_or_default();
                 let text = String::from_utf8_lossy(&text[..text.len().min(ERROR_BYTES_MAX)]);
                 Err(self.refusal(code, text.split_whitespace().collect::<Vec<_>>().join(" ")))
             }
         }
     }
 
-    /// After an error within a response, ClickHouse closes the connection without ending the body.
-    async fn read(&self, mut body: Incoming, bytes_max: u64) -> Result<Rows, ClickHouseError> {
-        let mut bytes = Vec::new();
+    /// Appends a response to `bytes`, until they exceed `bytes_max`. After an error within a response, ClickHouse closes the connection
+    /// without ending the body.
+    pub(crate) async fn read(
+        &self,
+        mut body: Incoming,
+        mut bytes: Vec<u8>,
+        bytes_max: u64,
+    ) -> Result<Rows, ClickHouseError> {
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|error| self.unreachable(error.without_url()))?;
             bytes.extend_from_slice(frame.data_ref().map_or(&[][..], |data| data));
             if bytes.len() as u64 > bytes_max {
-                return Ok(Rows { bytes, is_whole: false });
+                return Ok(Rows { bytes, rest: Some(body) });
             }
         }
-        Ok(Rows { bytes, is_whole: true })
+        Ok(Rows { bytes, rest: None })
     }
 
     /// The codes are those of `system.errors`.

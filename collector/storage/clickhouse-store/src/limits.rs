@@ -31,6 +31,8 @@ pub(crate) const KNOWN_STREAMS_MAX: usize = 200_000;
 
 /// Most streams that are listed for a range. With more, conditions on streams stay out of the SQL.
 pub(crate) const LISTED_STREAMS_MAX: usize = 50_000;
+/// Most such lists that a snapshot remembers. Further ones are fetched each time.
+pub(crate) const STREAM_LISTS_MAX: usize = 8;
 /// The cache of streams is emptied when their texts have this size.
 pub(crate) const CACHED_STREAMS_BYTES_MAX: u64 = 8 * MIB;
 /// Most streams in one parameter, which ClickHouse limits to 128 KiB.
@@ -42,6 +44,8 @@ pub(crate) const PARAMETERS_MAX: usize = 500;
 pub(crate) const PARAMETER_BYTES_MAX: u64 = 120 * KIB;
 pub(crate) const CONDITION_BYTES_MAX: u64 = 64 * KIB;
 
+/// Counts are read and passed on in portions of about this size.
+pub(crate) const PORTION_BYTES: u64 = 512 * KIB;
 /// With more groups, records are fetched instead of counted.
 pub(crate) const GROUPS_MAX: usize = 500_000;
 /// The same for groups by pattern, since a statement then names a record of each.

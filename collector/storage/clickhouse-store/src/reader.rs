@@ -15,7 +15,7 @@ use crate::client::{Client, Rows, Shards};
 use crate::commits::{CommittedRun, Subject, read_runs};
 use crate::error::ClickHouseError;
 use crate::insert::seconds_of;
-use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, WATCH_INTERVAL};
+use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, PORTION_BYTES, WATCH_INTERVAL};
 use crate::row_binary::RowReader;
 use crate::schema::check_tables;
 use crate::statement::{Parameters, Statement};
@@ -27,7 +27,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use streams::StreamCache;
+use streams::{StreamCache, StreamLists};
 use tokio::runtime::Handle;
 
 /// Reads the telemetry of all collectors. Clones share their state.
@@ -64,6 +64,7 @@ struct View {
     deletes: Arc<[CommittedRun]>,
     now: Timestamp,
     is_incomplete: Arc<AtomicBool>,
+    stream_lists: Arc<Mutex<StreamLists>>,
 }
 
 impl ClickHouseStore {
@@ -115,7 +116,7 @@ impl ClickHouseStore {
         let ((tenant, runs), (_, deletes)) = (of(Subject::Stored(signal)), of(Subject::Deleted(signal)));
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
         let (now, is_incomplete) = (shared.clock.now(), Arc::new(is_stale.into()));
-        View { shared, signal, tenant, runs, deletes, now, is_incomplete }
+        View { shared, signal, tenant, runs, deletes, now, is_incomplete, stream_lists: Arc::default() }
     }
 }
 
@@ -138,16 +139,7 @@ impl View {
     /// Runs a read on the calling thread. `None` when the watch has ended it, or when it has failed.
     fn fetch(&self, statement: &Statement, shards: Shards, bytes_max: u64, watch: &dyn FetchWatch) -> Option<Rows> {
         tracing::debug!(sql = statement.sql, "reading from ClickHouse");
-        let run = async {
-            let mut select = std::pin::pin!(self.client().select(statement, shards, watch.time_left()?, bytes_max));
-            loop {
-                match tokio::time::timeout(WATCH_INTERVAL, &mut select).await {
-                    Ok(result) => return Some(result),
-                    Err(_) => _ = watch.time_left()?,
-                }
-            }
-        };
-        let error = match self.wait(run)? {
+        let error = match self.watched(self.client().select(statement, shards, watch.time_left()?, bytes_max), watch)? {
             Ok(rows) => return Some(rows),
             Err(error) => error,
         };
@@ -164,10 +156,58 @@ impl View {
         watch: &dyn FetchWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
     ) -> Option<Vec<T>> {
-        let response = self.fetch(statement, shards, bytes_max, watch).filter(|response| response.is_whole)?;
+        let response = self.fetch(statement, shards, bytes_max, watch).filter(|response| response.rest.is_none())?;
         let rows = RowReader(&response.bytes).all(row).or_else(|| self.malformed("a row is invalid"))?;
         watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
         Some(rows)
+    }
+
+    /// Like [`View::fetch`], for a response of any length. `take` reads the whole rows at the start of each portion, and returns their
+    /// number. Also `None` if `take` returns that, or for a row of more than `row_bytes_max`; neither is a failure.
+    fn fetch_portions(
+        &self,
+        statement: &Statement,
+        row_bytes_max: u64,
+        watch: &dyn FetchWatch,
+        mut take: impl FnMut(&mut RowReader<'_>) -> Option<usize>,
+    ) -> Option<()> {
+        let (portion_bytes, mut rows, mut used_bytes) = (PORTION_BYTES.min(row_bytes_max), 0, 0);
+        let mut read = || {
+            let mut response = self.fetch(statement, Shards::All, portion_bytes, watch)?;
+            loop {
+                let Rows { mut bytes, rest } = response;
+                let mut input = RowReader(&bytes);
+                rows += take(&mut input)? as u64;
+                let used = bytes.len() - input.0.len();
+                used_bytes += bytes.drain(..used).len() as u64;
+                let left = bytes.len() as u64;
+                let Some(rest) = rest else {
+                    return if left == 0 { Some(()) } else { self.malformed("a row is invalid") };
+                };
+                if left > row_bytes_max {
+                    return None;
+                }
+                // Doubling keeps a long row from being decoded again for each portion.
+                let more = self.watched(self.client().read(rest, bytes, portion_bytes.max(2 * left)), watch)?;
+                response = more.inspect_err(|error| self.note_failure(error)).ok()?;
+            }
+        };
+        let result = read();
+        watch.note_fetch(&statement.sql, rows, used_bytes);
+        result
+    }
+
+    /// Waits on the calling thread. `None` when the watch has ended the work.
+    fn watched<T>(&self, work: impl Future<Output = T>, watch: &dyn FetchWatch) -> Option<T> {
+        self.wait(async {
+            let mut work = std::pin::pin!(work);
+            loop {
+                watch.time_left()?;
+                if let Ok(result) = tokio::time::timeout(WATCH_INTERVAL, &mut work).await {
+                    return Some(result);
+                }
+            }
+        })
     }
 
     fn wait<T>(&self, work: impl Future<Output = T>) -> T {

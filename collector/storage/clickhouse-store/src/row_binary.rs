@@ -85,6 +85,15 @@ impl<'a> RowReader<'a> {
         str::from_utf8(self.bytes()?).ok()
     }
 
+    /// Reads rows up to the first that is cut or invalid, and stays before that one.
+    pub(crate) fn whole_rows<T>(&mut self, mut row: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Vec<T> {
+        let next = || {
+            let mut ahead = *self;
+            row(&mut ahead).inspect(|_| *self = ahead)
+        };
+        std::iter::from_fn(next).collect()
+    }
+
     /// Reads rows until the end.
     pub(crate) fn all<T>(mut self, mut row: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Option<Vec<T>> {
         std::iter::from_fn(|| (!self.0.is_empty()).then(|| row(&mut self))).collect()

@@ -53,8 +53,15 @@ pub trait ExternalPages: Debug + Send + Sync {
     /// The newest records before a position. `None` if the watch has ended the read, or if it has failed.
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page>;
 
-    /// Counts matches of the selection's filter in groups. `None` if all records must be read instead.
-    fn count(&self, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts>;
+    /// Counts matches of the selection's filter in groups, and passes the counts to `take` in portions. Only the last portion has
+    /// families and a rest. `None` if the portions so far must be discarded, and all records read instead.
+    fn count(
+        &self,
+        grouping: Grouping<'_>,
+        judge: Judge<'_>,
+        watch: &dyn FetchWatch,
+        take: TakeCounts<'_>,
+    ) -> Option<()>;
 
     /// Leaves out matches that are shorter than the `count` longest spans, or than the longest spans of `count` traces. Returns the
     /// other records, and the number of those matches. `None` if it cannot tell.
@@ -80,6 +87,9 @@ pub trait FetchWatch {
 
 /// Tells for each record of some batches, in their order, whether it matches a filter; `None` if the query must stop.
 pub type Judge<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Option<Vec<bool>>;
+
+/// Takes a portion of counts. `None` ends the counting.
+pub type TakeCounts<'a> = &'a mut dyn FnMut(Counts) -> Option<()>;
 
 /// The records that a scan wants.
 #[derive(Clone, Copy)]
@@ -132,7 +142,7 @@ pub struct Grouping<'a> {
     pub slots: &'a TimeSlots,
     /// What is needed of spans besides their number.
     pub spans: SpanCounts,
-    /// About the most bytes of the counts.
+    /// About the most bytes of one group, and of all families.
     pub bytes_max: u64,
 }
 
@@ -173,7 +183,7 @@ pub enum SpanCounts {
 pub struct Counts {
     /// The groups, the largest first.
     pub batches: Vec<CountedBatch>,
-    /// For [`SpanCounts::Calls`]. Members name their classes by the place of a group among those of all batches.
+    /// For [`SpanCounts::Calls`]. Members name their classes by the place of a group among those of all portions.
     pub families: Vec<Family>,
     /// The records that it could not count, and that must be scanned.
     pub rest: Option<Box<dyn ExternalPages>>,

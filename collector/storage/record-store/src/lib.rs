@@ -35,7 +35,7 @@ pub use engine::{
 };
 pub use external::{
     CountedBatch, CountedGroup, Counts, DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch,
-    Grouping, Judge, Longest, Page, PageRequest, Selection, SlotCounts, SpanCounts, TimeSlots,
+    Grouping, Judge, Longest, Page, PageRequest, Selection, SlotCounts, SpanCounts, TakeCounts, TimeSlots,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
 pub use snapshot::{CollectorView, Snapshot};

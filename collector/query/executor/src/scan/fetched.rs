@@ -6,14 +6,16 @@
 //! Start at [`Fetched::next_page`].
 
 use super::plan::Window;
-use crate::limits::{FETCHED_PAGES_MAX, PAGE_BYTES, PAGE_MEMORY_PER_BYTE, PAGE_RECORDS, PAGE_SHARE_OF_MEMORY};
+use crate::limits::{
+    FETCHED_PAGES_MAX, PAGE_BYTES, PAGE_MARGIN_RECORDS, PAGE_MEMORY_PER_BYTE, PAGE_RECORDS, PAGE_SHARE_OF_MEMORY,
+};
 use basics::Reservation;
 use engine::Batch;
 use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Filter, RecordPosition, Stream};
 use parking_lot::Mutex;
 use record_store::{
-    Counts, ExternalPages, ExternalRecords, Grouping, Longest, Page, PageRequest, RecordColumns, Selection,
+    ExternalPages, ExternalRecords, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, TakeCounts,
 };
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -30,6 +32,8 @@ pub(super) struct Fetched {
 
 #[derive(Debug, Default)]
 struct State {
+    /// The size of a first page that is smaller than usual.
+    first_records: Option<usize>,
     known: Vec<KnownPage>,
     /// The most recently used last.
     open: VecDeque<OpenPage>,
@@ -82,8 +86,8 @@ impl Fetched {
     }
 
     /// See [`ExternalPages::count`].
-    pub(super) fn count(&self, grouping: Grouping<'_>, guard: &QueryGuard) -> Option<Counts> {
-        self.pages.count(grouping, &|filter, batches| verdicts(filter, batches, guard), guard)
+    pub(super) fn count(&self, grouping: Grouping<'_>, guard: &QueryGuard, take: TakeCounts<'_>) -> Option<()> {
+        self.pages.count(grouping, &|filter, batches| verdicts(filter, batches, guard), guard, take)
     }
 
     /// See [`ExternalPages::keep_longest`].
@@ -91,6 +95,12 @@ impl Fetched {
         let (pages, shorter) =
             self.pages.keep_longest(longest, &|filter, batches| verdicts(filter, batches, guard), guard)?;
         Some((Fetched::of(pages), shorter))
+    }
+
+    /// Begins with a page for this many matches, if that is a small one. Its margin tells whether more follow.
+    pub(super) fn expect(&self, matches: usize) {
+        self.state.lock().first_records =
+            Some(matches.saturating_add(PAGE_MARGIN_RECORDS)).filter(|size| *size < PAGE_RECORDS[0]);
     }
 
     /// Fetches the newest records before a position. Pages grow with their `number`, so that a short search fetches little.
@@ -102,7 +112,8 @@ impl Fetched {
         number: usize,
         guard: &QueryGuard,
     ) -> Result<Option<NewPage>, Stop> {
-        let records_max = PAGE_RECORDS[number.min(PAGE_RECORDS.len() - 1)];
+        let mut sizes = self.state.lock().first_records.into_iter().chain(PAGE_RECORDS);
+        let records_max = sizes.nth(number).unwrap_or(PAGE_RECORDS[PAGE_RECORDS.len() - 1]);
         let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());
         let request = PageRequest { before, records_max, bytes_max };
         let Some((page, memory)) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)? else {

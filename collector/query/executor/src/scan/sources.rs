@@ -17,7 +17,9 @@ use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, Store
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{CutShort, QueryGuard, Stop};
 use model::{CollectorId, Field, Filter, RecordPosition, TimeRange};
-use record_store::{Counts, ExternalRecords, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TimeSlots};
+use record_store::{
+    Counts, ExternalRecords, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TakeCounts, TimeSlots,
+};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -209,6 +211,11 @@ impl Sources {
         self.worker == 0 && self.list.fetched.is_some()
     }
 
+    /// Notes that the scan ends after about this many matches, so that a database is not asked for many more.
+    pub(crate) fn expect(&self, matches: usize) {
+        self.list.fetched.iter().for_each(|fetched| fetched.expect(matches));
+    }
+
     /// Like [`Fetched::next_page`], with the numbers that its batches have here. [`Sources::flaw`] reports a failure.
     pub(super) fn next_page(
         &self,
@@ -324,12 +331,29 @@ impl Sources {
         self.work.set(work);
     }
 
-    /// Has the database count the matches that it can, and leaves only its other records to the scan. Call it before the scan.
+    /// Like [`Sources::pass_counts`], and keeps the counts if they fit into half of the free memory.
     pub(crate) fn take_counts(
+        &mut self,
+        grouping: (&[Field], &TimeSlots, SpanCounts),
+        guard: &QueryGuard,
+    ) -> Option<(Counts, Reservation)> {
+        let (mut all, mut memory, bytes_max) = (Counts::default(), guard.reserve(0).ok()?, guard.free_bytes() / 2);
+        self.pass_counts(grouping, guard, &mut |counts| {
+            memory.absorb(guard.reserve(counts.memory_bytes()).ok()?);
+            all.batches.extend(counts.batches);
+            all.families.extend(counts.families);
+            (memory.bytes() <= bytes_max).then_some(())
+        })?;
+        Some((all, memory))
+    }
+
+    /// Has the database count the matches that it can, and leaves only its other records to the scan. Call it before the scan.
+    pub(crate) fn pass_counts(
         &mut self,
         (fields, slots, spans): (&[Field], &TimeSlots, SpanCounts),
         guard: &QueryGuard,
-    ) -> Option<(Counts, Reservation)> {
+        take: TakeCounts<'_>,
+    ) -> Option<()> {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
         let fetched = list.fetched.as_ref().filter(|_| list.arrived.without_late.is_none())?;
         // The database cannot pair its spans with those that are here.
@@ -337,10 +361,13 @@ impl Sources {
             return None;
         }
         let bytes_max = (guard.free_bytes() / (2 * COUNTS_MEMORY_PER_BYTE)).min(COUNTS_BYTES_MAX);
-        let mut counts = fetched.count(Grouping { fields, slots, spans, bytes_max }, guard)?;
-        let memory = guard.reserve(counts.memory_bytes()).ok()?;
-        list.fetched = counts.rest.take().map(Fetched::of);
-        Some((counts, memory))
+        let mut rest = None;
+        fetched.count(Grouping { fields, slots, spans, bytes_max }, guard, &mut |mut counts| {
+            rest = counts.rest.take();
+            take(counts)
+        })?;
+        list.fetched = rest.map(Fetched::of);
+        Some(())
     }
 
     /// Has the database leave out spans that are not among the longest, and returns how many matches those are. Call it before the scan.

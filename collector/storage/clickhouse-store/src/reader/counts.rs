@@ -7,7 +7,7 @@
 //!
 //! Start at [`count`].
 
-use super::families::families;
+use super::families::{GroupClasses, families};
 use super::records::Pages;
 use crate::client::Shards;
 use crate::condition::{Bound, NONE, Translator, all_of, any_of, fields_of, not};
@@ -21,11 +21,14 @@ use model::{AttributeScope, CollectorId, Field, Filter, RecordField, Signal, Spa
 use record_store::traffic::EXAMPLE_NANOS_MIN;
 use record_store::{
     CountedBatch, CountedGroup, Counts, ExternalPages, FetchWatch, Grouping, Judge, Longest, SlotCounts, SpanCounts,
-    TimeSlots,
+    TakeCounts, TimeSlots,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 const NANOS: &str = "toUnixTimestamp64Nano(time)";
+
+/// For each collector, the sequences of the newest record of each group.
+type Newest = BTreeMap<CollectorId, Vec<u64>>;
 
 /// How the records of a selection are counted.
 struct Plan {
@@ -40,7 +43,13 @@ struct Plan {
     surely: Option<String>,
 }
 
-pub(super) fn count(pages: &Pages, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts> {
+pub(super) fn count(
+    pages: &Pages,
+    grouping: Grouping<'_>,
+    judge: Judge<'_>,
+    watch: &dyn FetchWatch,
+    take: TakeCounts<'_>,
+) -> Option<()> {
     let (view, signal) = (&pages.records.view, pages.records.signal);
     let (plan, mut parameters) =
         pages.translating(judge, watch, |translator| Plan::of(&pages.filter, grouping, signal, translator));
@@ -49,50 +58,63 @@ pub(super) fn count(pages: &Pages, grouping: Grouping<'_>, judge: Judge<'_>, wat
     let plan = plan.filter(|plan| is_whole(plan) && parameters.fit() && plan.surely.as_deref() != Some(NONE))?;
     let counted = pages.and(all_of([plan.exact.clone()].into_iter().chain(plan.surely.clone())), parameters.clone());
     let statement = plan.statement(&counted, grouping);
-    let response =
-        view.fetch(&statement, Shards::All, grouping.bytes_max, watch).filter(|response| response.is_whole)?;
-    let read = RowReader(&response.bytes).all(|row| Some((Row::read(row, signal)?, read_group(row)?)));
-    let (rows, mut groups): (Vec<_>, Vec<_>) =
-        read.or_else(|| view.malformed("a group is invalid"))?.into_iter().unzip();
-    watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
-    if rows.len() > GROUPS_MAX {
-        return None;
-    }
-    let rows = Vec::from_iter((0..).zip(rows).map(|(number, row): (u64, Row<'_>)| row.numbered(number)));
-    let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
-    let batches = batches_of(signal, rows.iter(), &|id| streams.get(&id).cloned());
-    let batches = batches.or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
-    let verdicts = judge(&Filter::And(plan.judged), &batches)?;
-    groups.iter_mut().zip(verdicts).filter(|(_, passes)| !passes).for_each(|(group, _)| group.slots.clear());
+    let groups_max = if grouping.spans == SpanCounts::Patterns { PATTERNS_MAX } else { GROUPS_MAX };
+    let (judged, mut classes, mut newest, mut total) =
+        (Filter::And(plan.judged), GroupClasses::default(), Newest::new(), 0);
+    view.fetch_portions(&statement, grouping.bytes_max, watch, |input| {
+        let read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_group(row)?)));
+        let (rows, mut groups): (Vec<_>, Vec<_>) = read.into_iter().unzip();
+        let (first, count) = (total, rows.len());
+        total += count;
+        if total > groups_max {
+            return None;
+        }
+        let rows = Vec::from_iter((first as u64..).zip(rows).map(|(number, row): (u64, Row<'_>)| row.numbered(number)));
+        let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
+        let batches = batches_of(signal, rows.iter(), &|id| streams.get(&id).cloned());
+        let batches = batches.or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
+        for ((place, group), passes) in (first..).zip(&mut groups).zip(judge(&judged, &batches)?) {
+            if !passes {
+                group.slots.clear();
+            }
+            match grouping.spans {
+                SpanCounts::Calls => classes.add(place, group),
+                SpanCounts::Patterns => note_newest(group, &mut newest)?,
+                SpanCounts::Plain | SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Courses => {}
+            }
+        }
+        let mut groups = groups.into_iter();
+        let batches = batches
+            .into_iter()
+            .map(|records| CountedBatch { groups: groups.by_ref().take(records.len()).collect(), records });
+        take(Counts { batches: batches.collect(), ..Counts::default() }).map(|()| count)
+    })?;
     let families = if grouping.spans == SpanCounts::Calls {
-        families(&counted, &groups, grouping.bytes_max, watch)?
+        families(&counted, &classes, grouping.bytes_max, watch)?
     } else {
         Vec::new()
     };
     let mut rest = Vec::from_iter(plan.surely.map(|surely| not(&surely)));
-    if grouping.spans == SpanCounts::Patterns {
-        rest.extend(newest_of(&mut groups, &mut parameters)?);
-    }
+    rest.extend(selecting(&newest, &mut parameters)?);
     let rest = (!rest.is_empty()).then(|| Box::new(pages.and(any_of(rest), parameters)) as Box<dyn ExternalPages>);
-    let mut groups = groups.into_iter();
-    let batches = batches
-        .into_iter()
-        .map(|records| CountedBatch { groups: groups.by_ref().take(records.len()).collect(), records });
-    Some(Counts { batches: batches.collect(), families, rest })
+    take(Counts { batches: Vec::new(), families, rest })
 }
 
-/// Notes the newest record of each group, and returns conditions that select those. `None` if they are too many.
-fn newest_of(groups: &mut [CountedGroup], parameters: &mut Parameters) -> Option<Vec<String>> {
-    let mut sequences: BTreeMap<CollectorId, Vec<u64>> = BTreeMap::new();
-    for group in groups.iter_mut() {
-        let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
-        let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() else { continue };
+/// Notes the newest record of a group, in the group and in `all`.
+fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
+    let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
+    if let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() {
         let (collector, sequence) =
             (CollectorId(u32::try_from(id & u128::from(u64::MAX)).ok()?), u64::try_from(id >> 64).ok()?);
         group.newest = Some((collector, sequence));
-        sequences.entry(collector).or_default().push(sequence);
+        all.entry(collector).or_default().push(sequence);
     }
-    let lists = sequences
+    Some(())
+}
+
+/// Conditions of which each of these records meets one. `None` if they are too many.
+fn selecting(newest: &Newest, parameters: &mut Parameters) -> Option<Vec<String>> {
+    let lists = newest
         .iter()
         .flat_map(|(collector, all)| all.chunks(REQUESTS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
     let conditions = Vec::from_iter(lists.map(|(collector, list)| {
@@ -102,7 +124,7 @@ fn newest_of(groups: &mut [CountedGroup], parameters: &mut Parameters) -> Option
             parameters.list("UInt64", list)
         )
     }));
-    (groups.len() <= PATTERNS_MAX && parameters.fit()).then_some(conditions)
+    parameters.fit().then_some(conditions)
 }
 
 pub(super) fn keep_longest(

@@ -16,26 +16,39 @@ use xxhash_rust::xxh3::xxh3_64;
 /// In SQL, a member is the hash of its class, with the index of its place here in the lowest two bits.
 const PLACES: [Place; 4] = [Place::Parent, Place::Child, Place::Linked, Place::ChildBesideLinks];
 
-/// The families among the spans of `pages`, whose classes are those of `groups`.
+/// The classes of the counted groups.
+#[derive(Default)]
+pub(super) struct GroupClasses {
+    /// The place of a group among all, by the hash of its class.
+    places: HashMap<u64, usize>,
+    has_links: bool,
+}
+
+impl GroupClasses {
+    pub(super) fn add(&mut self, place: usize, group: &CountedGroup) {
+        self.places.insert(xxh3_64(&group.class) >> 2, place);
+        self.has_links |= group.roles & role::LINKED != 0;
+    }
+}
+
+/// The families among the spans of `pages`.
 pub(super) fn families(
     pages: &Pages,
-    groups: &[CountedGroup],
+    classes: &GroupClasses,
     bytes_max: u64,
     watch: &dyn FetchWatch,
 ) -> Option<Vec<Family>> {
-    let numbers: HashMap<u64, usize> = groups.iter().map(|group| xxh3_64(&group.class) >> 2).zip(0..).collect();
-    let has_links = groups.iter().any(|group| group.roles & role::LINKED != 0);
     let family = |row: &mut RowReader<'_>| {
         let member = |row: &mut RowReader<'_>| {
             let member = row.u64()?;
-            Some((*numbers.get(&(member >> 2))?, PLACES[(member & 3) as usize]))
+            Some((*classes.places.get(&(member >> 2))?, PLACES[(member & 3) as usize]))
         };
         Some(Family {
             members: row.list(member)?,
             durations: row.list(|row| Some((row.u32()? as usize, row.i64()?, row.u64()?)))?,
         })
     };
-    let statement = Statement { sql: sql(pages, has_links), parameters: pages.parameters.clone() };
+    let statement = Statement { sql: sql(pages, classes.has_links), parameters: pages.parameters.clone() };
     pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, family)
 }
 

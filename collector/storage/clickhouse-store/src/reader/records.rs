@@ -14,8 +14,8 @@ use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use model::{CollectorId, Filter, Signal, Stream, TimeRange};
 use record_store::{
-    Counts, DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Grouping, Judge, Longest, Page,
-    PageRequest, Selection,
+    DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Grouping, Judge, Longest, Page,
+    PageRequest, Selection, TakeCounts,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -154,13 +154,14 @@ impl Records {
 impl ExternalPages for Pages {
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page> {
         let (view, signal, statement) = (&self.records.view, self.records.signal, self.statement(request));
-        let response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
+        let mut response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
+        let is_whole = response.rest.take().is_none();
         let mut input = RowReader(&response.bytes);
         let mut rows = Vec::new();
         while !input.0.is_empty() {
             match Row::read(&mut input, signal) {
                 Some(row) => rows.push(row),
-                None if response.is_whole => return view.malformed("a record is invalid"),
+                None if is_whole => return view.malformed("a record is invalid"),
                 None if rows.is_empty() => {
                     // One record is larger than a page. Ingestion limits its size.
                     return self.page(PageRequest { records_max: 1, bytes_max: u64::MAX, ..request }, watch);
@@ -174,12 +175,18 @@ impl ExternalPages for Pages {
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
         let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
         let Some(batches) = batches else { return view.malformed("a record has an invalid value, or no stream") };
-        let may_follow = !response.is_whole || rows.len() == request.records_max;
+        let may_follow = !is_whole || rows.len() == request.records_max;
         Some(Page { batches, next: may_follow.then(|| oldest.position()) })
     }
 
-    fn count(&self, grouping: Grouping<'_>, judge: Judge<'_>, watch: &dyn FetchWatch) -> Option<Counts> {
-        super::counts::count(self, grouping, judge, watch)
+    fn count(
+        &self,
+        grouping: Grouping<'_>,
+        judge: Judge<'_>,
+        watch: &dyn FetchWatch,
+        take: TakeCounts<'_>,
+    ) -> Option<()> {
+        super::counts::count(self, grouping, judge, watch, take)
     }
 
     fn keep_longest(

@@ -127,7 +127,7 @@ impl ExternalSeries for Series {
                 Some(None)
             };
             watch.worked(0)?;
-            let found = match response.map(|rows| rows.filter(|rows| rows.is_whole)) {
+            let found = match response.map(|rows| rows.filter(|rows| rows.rest.is_none())) {
                 None => None,
                 Some(None) if count == 1 => return Err(too_many("a series has too many samples in this range")),
                 Some(None) => {
@@ -272,7 +272,7 @@ impl Series {
         let response = self.0.fetch(statement, Shards::All, bytes_max, &Waiting(watch));
         watch.worked(0)?;
         let Some(response) = response else { return Ok(Vec::new()) };
-        if !response.is_whole {
+        if response.rest.is_some() {
             return Err(too_many("too many series match"));
         }
         let bytes = isize::try_from(response.bytes.len()).unwrap_or(isize::MAX);

@@ -4,7 +4,9 @@ use super::View;
 use crate::client::Shards;
 use crate::condition::Streams;
 use crate::insert::hour_of;
-use crate::limits::{CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
+use crate::limits::{
+    CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, STREAM_LISTS_MAX, STREAMS_PER_PARAMETER_MAX,
+};
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
 use engine::stream_text;
@@ -20,18 +22,26 @@ pub(super) struct StreamCache {
     text_bytes: u64,
 }
 
+/// The ids of the streams of a snapshot, by the first and the last hour of a range. One request may make dozens of scans.
+pub(super) type StreamLists = HashMap<[u32; 2], Vec<u64>>;
+
 impl View {
     /// The streams with records in the hours of a range, and whether those are all.
     pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Option<(Streams, bool)> {
-        let mut parameters = Parameters::default();
-        let sql = format!(
-            "SELECT DISTINCT stream {} LIMIT {LISTED_STREAMS_MAX}",
-            self.streams_within(range, &mut parameters)
-        );
-        let ids =
-            self.fetch_rows((&Statement { sql, parameters }, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| {
-                row.u64()
-            })?;
+        let hours = [range.start, range.end].map(hour_of);
+        let known = self.stream_lists.lock().get(&hours).cloned();
+        let ids = known.or_else(|| {
+            let mut parameters = Parameters::default();
+            let within = self.streams_within(range, &mut parameters);
+            let statement =
+                Statement { sql: format!("SELECT DISTINCT stream {within} LIMIT {LISTED_STREAMS_MAX}"), parameters };
+            let ids = self.fetch_rows((&statement, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
+            let mut lists = self.stream_lists.lock();
+            if lists.len() < STREAM_LISTS_MAX {
+                lists.insert(hours, ids.clone());
+            }
+            Some(ids)
+        })?;
         let are_all = ids.len() < LISTED_STREAMS_MAX;
         Some((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
     }

@@ -6,7 +6,7 @@ use crate::findings::Inquiry;
 use basics::TextHash;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
-use model::{Filter, Level, Severity, TimeRange, Value};
+use model::{Field, Filter, Level, Severity, TimeRange, Value};
 use record_store::traffic::key_of;
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
@@ -50,7 +50,8 @@ pub(super) fn add(
     logs: &Snapshot,
     slice: TimeRange,
 ) -> Result<bool, QueryError> {
-    let mut scan = scan_all(logs, &Filter::All, slice, inquiry.guard, || Ok(Reader::default()))?;
+    // The reader skips the other records too, but a database would send them.
+    let mut scan = scan_all(logs, &Filter::Exists(Field::SpanId), slice, inquiry.guard, || Ok(Reader::default()))?;
     sample.memory.append(&mut scan.memory);
     for mut read in scan.outputs {
         sample.lines.append(&mut read.lines);
