@@ -56,10 +56,15 @@ impl Presence {
     pub async fn catch_up(&self) {
         let (now, end) = (self.ingest.now(), Instant::now() + OVERDUE + HEARTBEAT_INTERVAL);
         let is_awaited = |other: &Heartbeat| other.complete_until < now && !self.is_overdue(other);
-        while Instant::now() < end && self.known.lock().iter().any(is_awaited) {
+        // The list may lack a collector that has just started, and is empty just after the start of this one.
+        self.read_heartbeats().await;
+        loop {
+            self.report_overdue();
+            if Instant::now() >= end || !self.known.lock().iter().any(is_awaited) {
+                break;
+            }
             tokio::time::sleep(REFRESH_INTERVAL / 5).await;
         }
-        self.report_overdue();
         basics::ignore_error(self.refresh().await, "snapshots soon report that they are incomplete");
     }
 
@@ -116,14 +121,19 @@ impl Presence {
 
     async fn keep_reporting_overdue(&self) {
         loop {
-            if let Ok(all) = Heartbeat::read_all(&self.client).await {
-                let mut known = self.known.lock();
-                let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
-                gone.for_each(|old| self.missing.clear(Some(&old.name)));
-                *known = all;
-            }
+            self.read_heartbeats().await;
             self.report_overdue();
             tokio::time::sleep(HEARTBEAT_INTERVAL / 2).await;
+        }
+    }
+
+    /// After a failure, the earlier heartbeats stay and become overdue.
+    async fn read_heartbeats(&self) {
+        if let Ok(all) = Heartbeat::read_all(&self.client).await {
+            let mut known = self.known.lock();
+            let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
+            gone.for_each(|old| self.missing.clear(Some(&old.name)));
+            *known = all;
         }
     }
 
