@@ -11,7 +11,7 @@ use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
 use clickhouse_writer::{
     Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
-    has_written, is_moving,
+    has_written, is_moving, start_call_pairing,
 };
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
@@ -134,6 +134,7 @@ impl InClickHouse {
                 () = shutdown.requested() => {}
             }
         });
+        start_call_pairing(&self.tasks, &self.presence.store, &self.sources, &self.shutdown);
         self.tasks.spawn("clickhouse presence", self.presence.clone().run(self.shutdown.clone()));
     }
 

@@ -1,9 +1,13 @@
 //! Each collector answers for all: searches, tails, traces, PromQL and deletes.
 
+use super::fixture::{new_logs, record};
 use super::{Fleet, name_of, plan_of};
 use crate::calls::*;
 use crate::endings::{all_spans, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
+use clickhouse_store::{Insert, KnownStreams, Run};
+use model::{CollectorId, Signal, SpanKind};
+use record_store::RetentionRules;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -123,6 +127,38 @@ fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
         finds(process, "last", 2);
         assert_eq!([count(process, "seen"), count(process, "hidden")], [1, 1]);
     }
+}
+
+#[test]
+fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
+    let fleet = Fleet::of_three_shards();
+    let client = super::contract::client_of(&fleet.clickhouse);
+    let (tenant, rules) = ("default".parse().unwrap(), RetentionRules::uniform(super::contract::KEEP));
+    let write = async |collector: u32, position: u64, delay: Duration| {
+        let (mut insert, run) = (Insert::new(Signal::Logs, CollectorId(collector)), Run::random());
+        let (resolved, _) = new_logs(position, &[record("paid")], None).resolve(Signal::Logs);
+        insert.add(&tenant, resolved, &rules.of_name(None), &mut KnownStreams::default());
+        insert.identify_request(&tenant, position.into(), crate::ways_in::now());
+        tokio::time::sleep(delay).await;
+        let dropped = insert.drop_retries(&client, run, Duration::from_secs(600)).await.unwrap();
+        insert.send(&client, run).await.unwrap();
+        // The third collector dies before its commit.
+        if collector != 3 {
+            insert.commit(run, position + 1).publish(&client).await.unwrap();
+        }
+        dropped
+    };
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        for position in 0..12 {
+            let [first, second] = if position % 2 == 0 { [1, 2] } else { [2, 1] };
+            let delay = Duration::from_millis(position / 2 * 20);
+            let dropped = tokio::join!(write(first, position, Duration::ZERO), write(second, position, delay));
+            assert_eq!(dropped.0 + dropped.1, 1, "with a delay of {delay:?}");
+        }
+        write(3, 12, Duration::ZERO).await;
+        write(4, 12, Duration::ZERO).await;
+    });
+    assert_eq!(fleet.clickhouse.nodes[1].sql("SELECT count() FROM outrigger.otel_logs").unwrap(), "13");
 }
 
 #[test]
@@ -270,5 +306,67 @@ fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
         a = fleet.start("a");
         shown();
     }
+    [a, b].into_iter().for_each(stopped_cleanly);
+}
+
+#[test]
+fn calls_count_once_when_their_spans_go_to_different_collectors() {
+    // More than one parameter holds, and more than ClickHouse accepts as the text of a statement.
+    const TRACES: u128 = 7_000;
+    let fleet = Fleet::of_three_shards();
+    let (a, b, start) = (fleet.start("a"), fleet.start("b"), now_ns());
+    let send = |process: &OutriggerProcess, service: &str, kind: SpanKind, [id, parent, link]: [u8; 3]| {
+        let span = |trace: u128| {
+            let (key, text) =
+                if kind.number() > 3 { ("messaging.system", "kafka") } else { ("server.address", "10.0.0.7") };
+            // A consumer with a link has a trace of its own, mostly on another shard.
+            let [own, linked] = [trace + u128::from(link) * TRACES, trace].map(|trace| format!("{trace:032x}"));
+            json!({
+                "traceId": own, "spanId": format!("{id:016x}"), "parentSpanId": format!("{parent:016x}"), "name": "work",
+                "kind": kind.number(), "startTimeUnixNano": start.to_string(),
+                "endTimeUnixNano": (start + 125_000_000 * u128::from(id)).to_string(),
+                "attributes": [{ "key": key, "value": { "stringValue": text } }],
+                "links": Vec::from_iter((link > 0).then(|| json!({ "traceId": linked, "spanId": format!("{link:016x}") }))),
+            })
+        };
+        let scopes = json!([{ "spans": Vec::from_iter((1..=TRACES).map(span)) }]);
+        send_json(
+            process,
+            "/v1/traces",
+            &json!({ "resourceSpans": [{ "resource": resource(service), "scopeSpans": scopes }] }),
+        );
+    };
+    send(&b, "edge", SpanKind::Server, [1, 0, 0]);
+    send(&a, "web", SpanKind::Server, [2, 1, 0]);
+    send(&a, "web", SpanKind::Client, [3, 2, 0]);
+    send(&b, "cart", SpanKind::Server, [4, 3, 0]);
+    send(&a, "web", SpanKind::Producer, [5, 2, 0]);
+    send(&b, "mail", SpanKind::Consumer, [6, 0, 5]);
+    // Each collector counts this call last, when all others have stopped waiting.
+    send(&a, "cron", SpanKind::Producer, [7, 0, 0]);
+    send(&b, "cron", SpanKind::Producer, [8, 0, 0]);
+
+    let has_edges = |from_cron: u128| {
+        let query = percent_encoded("sum by (client, server) (traces_service_graph_request_total)");
+        let edges = [("cron", "kafka", from_cron), ("edge", "web", 1), ("web", "cart", 1), ("web", "mail", 1)];
+        let want =
+            edges.map(|(client, server, count)| json!([client, server, (count * TRACES).to_string()]).to_string());
+        testkit::eventually("each call is counted once", || {
+            let result = ask(&b, &format!("/api/v1/query?query={query}"))["data"]["result"].take();
+            let edge =
+                |one: &Value| json!([one["metric"]["client"], one["metric"]["server"], one["value"][1]]).to_string();
+            let mut got = Vec::from_iter(result.as_array().unwrap().iter().map(edge));
+            got.sort();
+            if got == want { Ok(()) } else { Err(got.join(" ")) }
+        });
+    };
+    has_edges(2);
+    let mean = |side: &str| format!("histogram_avg(traces_service_graph_request_{side}_seconds{{server=\"cart\"}})");
+    assert_eq!(["client", "server"].map(|side| value(&b, None, &mean(side))), ["0.375", "0.5"]);
+    // The replay must reach the same totals.
+    a.kill().unwrap();
+    let a = fleet.start("a");
+    send(&a, "cron", SpanKind::Producer, [9, 0, 0]);
+    has_edges(3);
     [a, b].into_iter().for_each(stopped_cleanly);
 }

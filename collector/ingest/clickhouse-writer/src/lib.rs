@@ -10,6 +10,7 @@
 //! Start at [`Writer::run`] and [`SampleWriter::run`], then [`Presence::run`]. [`Mover`] moves the parts that a collector stored before.
 
 mod attempts;
+mod call_pairing;
 mod descriptions;
 mod error;
 mod limits;
@@ -20,6 +21,7 @@ mod sample_writer;
 mod writer;
 
 pub use attempts::WriterStats;
+pub use call_pairing::start_call_pairing;
 pub use descriptions::Descriptions;
 pub use error::WriterError;
 pub use mover::{MoveProgress, Mover, is_moving};

@@ -200,7 +200,8 @@ impl Writer {
         let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
         loop {
             let sent = async {
-                self.stats.retries.fetch_add(insert.drop_retries(&self.client, RETRY_WINDOW).await? as u64, Relaxed);
+                let dropped = insert.drop_retries(&self.client, self.run, RETRY_WINDOW).await?;
+                self.stats.retries.fetch_add(dropped as u64, Relaxed);
                 insert.send(&self.client, self.run).await
             };
             let Err(error) = sent.await else { break };

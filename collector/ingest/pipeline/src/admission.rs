@@ -337,6 +337,18 @@ impl Ingest {
         self.append(prepared, None, Box::new(move |_| on_verdict(Some(&verdict))));
     }
 
+    /// Appends the result of [`LiveSeries::needed_sides`], which the store writer then counts. Does nothing while the memory or the
+    /// log is full; the calls keep waiting then. Call it on the admission of metrics.
+    pub fn append_remote_sides(&self, tenant: TenantId, sides: Vec<u8>) {
+        // The entry has a copy.
+        let Some(memory) = self.budget.try_reserve(2 * sides.len() as u64) else { return };
+        let Some(mut prepared) = self.prepare_blank() else { return };
+        let sides = Bytes::from(sides);
+        prepared.entry.series = Some(SeriesNote::RemoteSides(tenant, sides.clone()));
+        (prepared.pending.remote_sides, prepared.pending.reservation) = (Some((tenant, sides)), Some(memory));
+        self.append(prepared, None, Box::new(drop));
+    }
+
     fn prepare_blank(&self) -> Option<PreparedRequest> {
         let reservation = self.budget.try_reserve(0).filter(|_| self.signal == Telemetry::Metrics)?;
         let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
@@ -492,6 +504,7 @@ impl Ingest {
             doubt: None,
             claim: None,
             on_verdict: None,
+            remote_sides: None,
         };
         pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
         entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {

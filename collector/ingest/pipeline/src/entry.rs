@@ -7,6 +7,7 @@ use crate::admission::{Format, Receipt};
 use crate::ledger::RequestSums;
 use crate::series_limit::SeriesVerdict;
 use basics::{TenantId, Timestamp};
+use bytes::Bytes;
 use codecs::inflate::Coding;
 use codecs::otlp::records::{RejectReason, Rejection};
 use codecs::remote_write::WrittenCounts;
@@ -47,6 +48,8 @@ const FLAG_BUDGET: u8 = 8;
 const FLAG_AWAITS_VERDICT: u8 = 16;
 /// A verdict on an earlier entry follows.
 const FLAG_VERDICT: u8 = 32;
+/// Spans of other collectors follow.
+const FLAG_REMOTE: u8 = 64;
 /// A reason and an ordinal.
 const REJECTION_BYTES: usize = 5;
 
@@ -81,7 +84,7 @@ pub struct IngestEntry {
     pub series: Option<SeriesNote>,
 }
 
-/// What an entry says about the limits of series.
+/// What an entry says about series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SeriesNote {
     /// The entry holds a request.
@@ -93,6 +96,8 @@ pub enum SeriesNote {
     },
     /// The entry holds only a verdict on an earlier one.
     Verdict(SeriesVerdict),
+    /// The entry holds only spans of other collectors, which complete calls of this tenant; see [`live_series::LiveSeries::count_remote`].
+    RemoteSides(TenantId, Bytes),
 }
 
 /// The records that were received and are not in the masked request.
@@ -158,6 +163,7 @@ impl IngestEntry {
                     FLAG_BUDGET | flag(awaits_verdict, FLAG_AWAITS_VERDICT)
                 }
                 Some(SeriesNote::Verdict(_)) => FLAG_VERDICT,
+                Some(SeriesNote::RemoteSides(..)) => FLAG_REMOTE,
             };
         let mut bytes = Vec::with_capacity(length);
         let version = if self.left_out.is_some() { MASKED_VERSION } else { VERSION };
@@ -191,6 +197,11 @@ impl IngestEntry {
                 bytes.extend(verdict.position.to_le_bytes());
                 let counts = [verdict.unwritten.histograms, verdict.unwritten.exemplars, verdict.count()];
                 bytes.extend(counts.iter().chain(&verdict.ordinals).flat_map(|number| number.to_le_bytes()));
+            }
+            Some(SeriesNote::RemoteSides(tenant, sides)) => {
+                let length = u32::try_from(sides.len()).expect("they are of one portion of a response");
+                bytes.extend([tenant.0, length].map(u32::to_le_bytes).as_flattened());
+                bytes.extend_from_slice(sides);
             }
         }
         bytes
@@ -272,6 +283,11 @@ fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, Entr
     if flags & FLAG_BUDGET != 0 {
         let (budget_bytes, awaits_verdict) = (u64::from_le_bytes(take(rest)?), flags & FLAG_AWAITS_VERDICT != 0);
         return Ok(Some(SeriesNote::Request { budget_bytes, awaits_verdict }));
+    }
+    if flags & FLAG_REMOTE != 0 {
+        let (tenant, length) = (TenantId(u32::from_le_bytes(take(rest)?)), u32::from_le_bytes(take(rest)?));
+        let sides = rest.split_off(..length as usize).ok_or(EntryError::Malformed("truncated"))?;
+        return Ok(Some(SeriesNote::RemoteSides(tenant, Bytes::copy_from_slice(sides))));
     }
     if flags & FLAG_VERDICT == 0 {
         return Ok(None);

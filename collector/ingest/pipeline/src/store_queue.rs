@@ -43,6 +43,8 @@ pub(crate) struct Pending {
     pub(crate) claim: Option<SeriesClaim>,
     /// Set when the sender waits until its records are stored.
     pub(crate) on_verdict: Option<OnVerdict>,
+    /// See [`SeriesNote::RemoteSides`](crate::SeriesNote::RemoteSides).
+    pub(crate) remote_sides: Option<(TenantId, Bytes)>,
 }
 
 /// Answers a sender, and tells it of the points that were dropped.

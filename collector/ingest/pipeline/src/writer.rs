@@ -24,7 +24,7 @@ use crate::written_series::{DroppedPoints, WrittenSeriesCache};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
 use codecs::otlp::records::RecordLimits;
 use counter::RecordCounter;
-use live_series::LiveSeries;
+use live_series::{Arrival, LiveSeries};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Signal, Telemetry};
 use parking_lot::Mutex;
@@ -395,6 +395,13 @@ impl Destination {
                 new.push(new_records(pending, batch));
                 return Ok(None);
             }
+            Destination::Metrics { fleet, history, .. } if let Some((tenant, sides)) = pending.remote_sides.clone() => {
+                let arrival = Arrival { tenant, received: pending.received_at, is_replayed: origin == Origin::Replay };
+                fleet.advance(pending.position, || {
+                    fleet.count_remote(arrival, &sides, &mut |write| history.write(tenant, |sink| write(sink)));
+                });
+                return Ok(None);
+            }
             Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
                 let (tenant, received_at) = (pending.tenant, pending.received_at);
                 let limits = ingest.limits(tenant, received_at);
@@ -456,7 +463,7 @@ impl Replay<'_> {
         };
         match self.request_of(route, &entry)? {
             Some(pending) => {
-                self.step_bytes += pending.message.len() as u64;
+                self.step_bytes += if pending.remote_sides.is_some() { bytes } else { pending.message.len() as u64 };
                 self.step.requests.push(pending);
             }
             None => {

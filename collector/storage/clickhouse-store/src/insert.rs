@@ -161,9 +161,16 @@ impl Insert {
     }
 
     /// Drops the requests that another collector has stored, if it received them within `window` of this one. Returns their number.
-    pub async fn drop_retries(&mut self, client: &Client, window: Duration) -> Result<usize, ClickHouseError> {
+    ///
+    /// Call it before each [`Insert::send`], with the same run. It waits some seconds for a collector that is storing a copy.
+    pub async fn drop_retries(
+        &mut self,
+        client: &Client,
+        run: Run,
+        window: Duration,
+    ) -> Result<usize, ClickHouseError> {
         let own = Vec::from_iter(self.requests.iter().map(|(request, _)| *request));
-        let stored = requests::stored_elsewhere(client, self.collector, &own, window).await?;
+        let stored = requests::claim(client, (self.collector, run), &own, window).await?;
         if stored.is_empty() {
             return Ok(0);
         }
@@ -200,8 +207,7 @@ impl Insert {
             let columns = "tenant String, signal String, hour UInt32, stream UInt64, resource String, scope String, expires UInt32";
             insert_copies(client, "streams", (columns, ""), &self.streams).await?;
         }
-        insert_rows(client, self.signal.name(), written_columns(self.signal), Some(run), &self.records).await?;
-        requests::store(client, run, self.requests.iter().map(|(request, _)| *request)).await
+        insert_rows(client, self.signal.name(), written_columns(self.signal), Some(run), &self.records).await
     }
 
     /// The commit for the run in which [`Insert::send`] has succeeded. `position` follows its last request in the write-ahead log.

@@ -26,6 +26,10 @@ pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) const INSERT_BYTES: u64 = 16 * MIB;
 /// It is also full with this many tenants, so that its commit stays small.
 pub(crate) const INSERT_TENANTS_MAX: usize = 256;
+/// A writer waits this long for a collector that has claimed one of its requests, and then stores its own copy.
+pub(crate) const CLAIM_WAIT: Duration = Duration::from_secs(6);
+/// How often it checks meanwhile.
+pub(crate) const CLAIM_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A writer forgets which streams it has stored when it knows this many, and stores them again.
 pub(crate) const KNOWN_STREAMS_MAX: usize = 200_000;
 
@@ -54,7 +58,9 @@ pub(crate) const PATTERNS_MAX: usize = 100_000;
 pub(crate) const SPANS_PER_SLOW_TRACE: usize = 50;
 /// Most deletes of one tenant and signal whose data has not expired. Further ones are refused.
 pub(crate) const DELETES_MAX: usize = 4_000;
-/// Most hashes of requests, or sequences, in one parameter.
+/// A lookup of other collectors' spans fetches at most this many. The next one fetches further ones.
+pub(crate) const REMOTE_SPANS_MAX: usize = 100_000;
+/// Most hashes of requests, sequences or keys of spans in one parameter.
 pub(crate) const REQUESTS_PER_PARAMETER_MAX: usize = 4_000;
 
 /// A writer forgets which series it has stored when it knows this many, and stores them again.

@@ -8,6 +8,7 @@ mod counts;
 mod deletes;
 mod families;
 mod records;
+mod remote_spans;
 mod series;
 mod streams;
 

@@ -1,19 +1,27 @@
 //! Recognises a request that its sender has repeated at another collector, because the first response was lost.
 //!
-//! Only a committed copy counts, so a request is never dropped for one that is not stored. Two collectors that send their copies in
-//! the same second both store them.
+//! A writer first claims its requests, and then reads the claims of the others. So of two writers with the same request, at least one sees
+//! the other, and waits for its commit. If both wait, the collector with the lower id goes first.
+//!
+//! Only a committed copy counts, so a request is never dropped for one that is not stored.
+//!
+//! Start at [`claim`].
 
 use crate::client::{Client, Shards};
 use crate::commits::{Run, read_runs};
 use crate::error::ClickHouseError;
 use crate::insert::compressed;
-use crate::limits::REQUESTS_PER_PARAMETER_MAX;
+use crate::limits::{CLAIM_POLL_INTERVAL, CLAIM_WAIT, REQUESTS_PER_PARAMETER_MAX};
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
 use basics::Timestamp;
 use model::CollectorId;
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
+use tokio::time::Instant;
+
+/// A row with this sequence says that a collector waits for another. It has that collector's id in place of a run.
+const WAITING: u64 = u64::MAX;
 
 /// A request with records.
 #[derive(Debug, Clone, Copy)]
@@ -24,8 +32,41 @@ pub(crate) struct StoredRequest {
     pub(crate) sequence: u64,
 }
 
-/// Notes the requests of an insert.
-pub(crate) async fn store(
+/// How far another collector has come with its copy of a request. The highest state among the rows of a copy counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum CopyState {
+    /// It may commit the copy at any moment.
+    Claimed,
+    /// It waits for this collector.
+    Yielded,
+    Committed,
+}
+
+/// Claims requests for a run. Returns the hashes of those that another collector received within `window`, and has committed.
+pub(crate) async fn claim(
+    client: &Client,
+    (own, run): (CollectorId, Run),
+    requests: &[StoredRequest],
+    window: Duration,
+) -> Result<HashSet<u128>, ClickHouseError> {
+    store(client, run, requests.iter().copied()).await?;
+    let (deadline, mut announced) = (Instant::now() + CLAIM_WAIT, HashSet::new());
+    loop {
+        let copies = other_copies(client, own, requests, window).await?;
+        let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
+            copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
+        });
+        if claimed.is_subset(&committed) || Instant::now() >= deadline {
+            return Ok(committed);
+        }
+        let new = requests.iter().filter(|one| claimed.contains(&one.hash) && announced.insert(one.hash));
+        let waiting = Vec::from_iter(new.map(|one| StoredRequest { sequence: WAITING, ..*one }));
+        store(client, Run(own.0.into()), waiting.into_iter()).await?;
+        tokio::time::sleep(CLAIM_POLL_INTERVAL).await;
+    }
+}
+
+async fn store(
     client: &Client,
     run: Run,
     requests: impl Iterator<Item = StoredRequest>,
@@ -41,13 +82,13 @@ pub(crate) async fn store(
     if rows.is_empty() { Ok(()) } else { client.execute(&sql, Some(compressed(&rows))).await }
 }
 
-/// The hashes of the requests that another collector received within `window`, and has committed.
-pub(crate) async fn stored_elsewhere(
+/// The copies that other collectors received within `window`, each by its hash and the time of its arrival.
+async fn other_copies(
     client: &Client,
     own: CollectorId,
     requests: &[StoredRequest],
     window: Duration,
-) -> Result<HashSet<u128>, ClickHouseError> {
+) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
     let mut copies = Vec::new();
     for requests in requests.chunks(REQUESTS_PER_PARAMETER_MAX) {
         let mut parameters = Parameters::default();
@@ -65,19 +106,30 @@ pub(crate) async fn stored_elsewhere(
         };
         copies.extend(client.look_up(&Statement { sql, parameters }, Shards::All, copy).await?);
     }
-    if copies.is_empty() {
-        return Ok(HashSet::new());
-    }
-    let mut committed: HashMap<u64, u64> = HashMap::new();
-    for (_, _, run) in read_runs(client).await?.into_iter().filter(|(_, _, run)| run.collector != own) {
-        committed.entry(run.run).and_modify(|next| *next = run.next_sequence.max(*next)).or_insert(run.next_sequence);
-    }
     let received: HashMap<u128, Timestamp> = requests.iter().map(|request| (request.hash, request.received)).collect();
-    let is_stored = |(copy, run): &(StoredRequest, u64)| {
-        let is_near = received
-            .get(&copy.hash)
-            .is_some_and(|time| Duration::from_nanos(time.0.abs_diff(copy.received.0)) <= window);
-        is_near && committed.get(run).is_some_and(|next| copy.sequence < *next)
-    };
-    Ok(copies.into_iter().filter(is_stored).map(|(copy, _)| copy.hash).collect())
+    // The rows with the very same time are this collector's, perhaps from an earlier run.
+    copies.retain(|(copy, _)| {
+        let apart = received.get(&copy.hash).map(|time| Duration::from_nanos(time.0.abs_diff(copy.received.0)));
+        apart.is_some_and(|apart| !apart.is_zero() && apart <= window)
+    });
+    let mut states = HashMap::new();
+    if copies.is_empty() {
+        return Ok(states);
+    }
+    let mut runs: HashMap<u64, (CollectorId, u64)> = HashMap::new();
+    for (_, _, run) in read_runs(client).await? {
+        let (_, next) = runs.entry(run.run).or_insert((run.collector, 0));
+        *next = run.next_sequence.max(*next);
+    }
+    for (copy, run) in copies {
+        let state = match runs.get(&run) {
+            _ if copy.sequence == WAITING && run >= own.0.into() => CopyState::Yielded,
+            Some((collector, _)) if *collector == own => continue,
+            Some((_, next)) if copy.sequence < *next => CopyState::Committed,
+            Some(_) | None => CopyState::Claimed,
+        };
+        let known = states.entry((copy.hash, copy.received)).or_insert(state);
+        *known = state.max(*known);
+    }
+    Ok(states)
 }

@@ -5,7 +5,7 @@
 use crate::row_binary::{RowReader, RowWriter};
 use crate::words::{is_plain, push_words};
 use basics::{TextHash, Timestamp};
-use model::{AttributeRows, CollectorId, Record, RecordPosition, Signal, Stream, Value, ValueKind};
+use model::{AttributeRows, CollectorId, DecodedRecords, Record, RecordPosition, Signal, Stream, Value, ValueKind};
 use record_store::ResolvedRecords;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -176,6 +176,20 @@ pub(crate) fn batches_of<'a>(
     }
     let batches = by_collector.into_iter().flat_map(|(id, all)| all.resolved.into_batches(signal, id, all.streams));
     Some(batches.collect())
+}
+
+/// Spans as a request would have brought them. `None` as for [`batches_of`].
+pub(crate) fn decoded_spans(
+    rows: &[Row<'_>],
+    stream_of: &dyn Fn(u64) -> Option<Arc<Stream>>,
+) -> Option<DecodedRecords> {
+    let mut gathered = Gathered::default();
+    rows.iter().try_for_each(|row| gathered.push(Signal::Spans, row, stream_of))?;
+    Some(DecodedRecords {
+        streams: gathered.streams.into_iter().map(Arc::unwrap_or_clone).collect(),
+        time_unix_nano: rows.iter().map(|row| row.time.cast_unsigned()).collect(),
+        ..gathered.resolved.records
+    })
 }
 
 /// Stored records in the form of a request.

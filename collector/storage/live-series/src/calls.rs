@@ -9,6 +9,13 @@
 //!
 //! A message may wait long and reach many consumers. So a producer's span is kept for minutes, and each consumer that names it as its
 //! parent or in a link makes a call.
+//!
+//! With several collectors, the other side may come from [`remote`].
+
+mod remote;
+
+pub(crate) use remote::{RemoteRole, RemoteSide};
+pub use remote::{SpanLookup, WantedSpans};
 
 use crate::counted::Timing;
 use crate::limits::{CALL_WAIT, MESSAGE_WAIT, WAITING_CALLS_MAX};
@@ -80,6 +87,11 @@ impl Side {
     /// An outbound proxy answers only the client span of its service. Below any other span it begins a call of its own.
     fn answers(&self, call: &Side) -> bool {
         !self.is_outbound() || call.service.proxy.is_none()
+    }
+
+    /// For the side of a caller.
+    fn is_producer(&self) -> bool {
+        self.is_message && self.service.proxy.is_none()
     }
 
     fn is_outbound(&self) -> bool {
@@ -237,6 +249,8 @@ pub(crate) struct Calls {
     /// Consumers that came first, by the span of their producer.
     consumers: Recent<Vec<Side>>,
     consumer_count: usize,
+    /// The callees that came from other collectors, by their own spans. A later lookup may find them again.
+    remote_callees: Recent<()>,
 }
 
 impl Calls {
@@ -276,8 +290,7 @@ impl Calls {
     pub(crate) fn consume(&mut self, key: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
         // After a restart a producer is known only while it waits.
         if let Some(producer) = self.waiting.by_key.get(&key).and_then(|waiting| waiting.call.as_ref())
-            && producer.is_message
-            && producer.service.proxy.is_none()
+            && producer.is_producer()
         {
             self.producers.get_or_insert(key, now, || producer.clone());
             self.waiting.by_key.remove(&key);
@@ -373,6 +386,7 @@ impl Calls {
         // A request is looked up only after a callee's span has timed out, so it must stay twice as long.
         while self.requests.expire_next(oldest.saturating_sub(CALL_WAIT), WAITING_CALLS_MAX).is_some() {}
         while self.attempts.expire_next(oldest, WAITING_CALLS_MAX).is_some() {}
+        while self.remote_callees.expire_next(oldest, WAITING_CALLS_MAX).is_some() {}
         while self.producers.expire_next(now.saturating_sub(MESSAGE_WAIT), producers_max).is_some() {}
         while let Some((_, consumers, _)) = self.consumers.expire_next(oldest, WAITING_CALLS_MAX / 2) {
             self.consumer_count -= consumers.len();

@@ -3,6 +3,7 @@
 mod forget;
 mod replay;
 
+use crate::calls::SpanLookup;
 use crate::collector_label::with_label;
 use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape};
@@ -205,19 +206,43 @@ impl LiveSeries {
     /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
     /// [`LiveSeries::advance`].
     pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
-        let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
-        self.count(&self.table(arrival.tenant), |table| {
-            table.begin_counting(arrival.received, arrival.is_replayed, history);
-            table.count_spans(batch, arrival.received, history);
-        });
+        self.count_arrival(arrival, history, |table, history| table.count_spans(batch, arrival.received, history));
     }
 
     /// Like [`LiveSeries::count_spans`], for log records.
     pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        self.count_arrival(arrival, history, |table, history| table.count_logs(batch, arrival.received, history));
+    }
+
+    /// The spans that a tenant's waiting calls need, and that other collectors may have. Pass those to [`LiveSeries::needed_sides`].
+    pub fn span_lookups(&self, tenant: TenantId, now: Timestamp) -> Vec<SpanLookup> {
+        let table = self.tables.lock().get(&tenant).cloned();
+        table.map_or_else(Vec::new, |table| table.lock().counted.calls.lookups(now))
+    }
+
+    /// Encodes what waiting calls need of other collectors' spans, for [`LiveSeries::count_remote`]; `None` if they need nothing.
+    pub fn needed_sides(&self, tenant: TenantId, spans: &DecodedRecords) -> Option<Vec<u8>> {
+        let sides = self.table(tenant).lock().needed_sides(spans);
+        (!sides.is_empty()).then(|| snapshot::write_remote(&sides))
+    }
+
+    /// Counts the calls that the result of [`LiveSeries::needed_sides`] completes. Other bytes complete none. Call it within
+    /// [`LiveSeries::advance`].
+    pub fn count_remote(&self, arrival: Arrival, sides: &[u8], history: WithHistory<'_>) {
+        let sides = snapshot::read_remote(sides).unwrap_or_default();
+        self.count_arrival(arrival, history, |table, history| table.count_remote(sides, arrival.received, history));
+    }
+
+    fn count_arrival(
+        &self,
+        arrival: Arrival,
+        history: WithHistory<'_>,
+        count: impl FnOnce(&mut Table, WithHistory<'_>),
+    ) {
         let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
         self.count(&self.table(arrival.tenant), |table| {
             table.begin_counting(arrival.received, arrival.is_replayed, history);
-            table.count_logs(batch, arrival.received, history);
+            count(table, history);
         });
     }
 

@@ -38,6 +38,7 @@ mod starts;
 mod table;
 mod writers;
 
+pub use calls::{SpanLookup, WantedSpans};
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
 pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, PeerFamilies};

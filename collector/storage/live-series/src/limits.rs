@@ -109,6 +109,15 @@ pub const COUNTED_SERVICES_MAX: usize = 5_000;
 /// How long a call waits for the span of the other side. Exporters send their batches every few seconds.
 pub const CALL_WAIT: Duration = Duration::from_secs(15);
 
+/// The other side of a call is looked for at other collectors this long before and after the side that waits.
+pub const LOOKUP_MARGIN: Duration = Duration::from_secs(30);
+
+/// Most separate ranges of time in one such lookup. Older ones are left out.
+pub const LOOKUP_RANGES_MAX: usize = 32;
+
+/// A proxy's call that has its callee is looked up again from this age on, to find its retries.
+pub const RETRIES_LOOKUP_AFTER: Duration = Duration::from_secs(10);
+
 /// What a series is charged besides its texts and buckets: its entries in a table and in the index of points as sent.
 pub const SERIES_CHARGE_BYTES: u64 = 320;
 

@@ -4,6 +4,8 @@
 
 mod calls;
 
+pub(crate) use calls::{read_remote, write_remote};
+
 use crate::counted::Tally;
 use crate::history::Recorded;
 use crate::native::Native;
@@ -360,6 +362,7 @@ impl<'a> SnapshotReader<'a> {
 
 /// For fuzzers: reads any bytes as a snapshot.
 pub fn fuzz_snapshot(bytes: &[u8]) {
+    read_remote(bytes);
     if let Ok(content) = read(bytes, 7, 1_000) {
         let tables = content.tables.iter().map(|(tenant, table)| (*tenant, table));
         let again = write(content.position, tables);

@@ -8,6 +8,7 @@
 //! so is the root span of a trace. All other spans have the label `is_request="false"`.
 
 mod reader;
+mod remote;
 mod repeats;
 
 use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, SIDE_BYTES, Service, Side, SpanKey, key_of};
@@ -108,24 +109,31 @@ impl SpanSeries {
         self.edges.retain(|_, places| places.slots.into_iter().all(&is_there));
     }
 
-    /// Notes the service of a stream, and returns its id.
-    fn learn(&mut self, stream: &Stream) -> ServiceId {
-        let ServiceId { name, namespace, k8s_namespace } = stream.service_id();
-        let [name, namespace, k8s_namespace] =
-            [name, namespace, k8s_namespace].map(|text| cut(&text, LABEL_BYTES_MAX).into());
-        let id = ServiceId { name, namespace, k8s_namespace };
-        if !self.ids.contains(&id) {
+    /// Notes a service that has sent spans, itself or through a proxy.
+    fn learn(&mut self, id: &ServiceId, proxy: Option<ProxyRole>) {
+        if !self.ids.contains(id) {
             if self.ids.len() >= COUNTED_SERVICES_MAX {
                 (self.ids, self.names, self.instrumented) = Default::default();
             }
             self.ids.insert(id.clone());
-            self.names.add(&id);
+            self.names.add(id);
         }
-        if stream.proxy().is_none() && !self.instrumented.contains(&id.name) {
+        if proxy.is_none() && !self.instrumented.contains(&id.name) {
             self.instrumented.insert(id.name.clone());
         }
-        id
     }
+}
+
+fn id_of(stream: &Stream) -> ServiceId {
+    let ServiceId { name, namespace, k8s_namespace } = stream.service_id();
+    let [name, namespace, k8s_namespace] =
+        [name, namespace, k8s_namespace].map(|text| cut(&text, LABEL_BYTES_MAX).into());
+    ServiceId { name, namespace, k8s_namespace }
+}
+
+/// In nanoseconds since 1970.
+fn end_of(batch: &DecodedRecords, row: usize) -> u64 {
+    batch.time_unix_nano[row].saturating_add(batch.spans.duration[row].max(0).cast_unsigned())
 }
 
 /// What one span adds to a histogram.
@@ -178,7 +186,39 @@ struct CountedSpan<'a> {
     measured: SpanMeasurement,
 }
 
-impl CountedSpan<'_> {
+impl<'a> CountedSpan<'a> {
+    #[inline]
+    fn at(
+        spans: &'a SpanReader<'a>,
+        row: usize,
+        service: &'a Arc<Service>,
+        timing: Timing,
+        received: Timestamp,
+    ) -> CountedSpan<'a> {
+        let (batch, status) = (spans.batch, spans.batch.spans.status[row]);
+        let span = PointExemplar {
+            time_unix_nano: end_of(batch, row),
+            value: numbers::of_int(batch.spans.duration[row].max(0)) / 1e9,
+            trace_id: batch.trace_id[row],
+            span_id: batch.span_id[row],
+        };
+        let (is_error, weight) = (status == SpanStatus::Error.number(), spans.weight(row));
+        CountedSpan {
+            spans,
+            row,
+            service,
+            kind: SpanKind::from_number(batch.spans.kind[row].into()),
+            status,
+            name: cut(batch.body.get(row), LABEL_BYTES_MAX),
+            measured: SpanMeasurement { span, is_error, weight, timing, received },
+        }
+    }
+
+    /// Envoy's own calls, as to an authorisation service, are ordinary client spans.
+    fn proxy_role(&self) -> Option<ProxyRole> {
+        self.service.proxy.filter(|_| !self.name.starts_with("async "))
+    }
+
     fn side(&self) -> Side {
         Side {
             service: self.service.clone(),
@@ -202,57 +242,35 @@ impl CountedSpan<'_> {
 impl Table {
     /// Counts the spans of a request.
     pub(crate) fn count_spans(&mut self, batch: &DecodedRecords, received: Timestamp, history: WithHistory<'_>) {
-        let ids: Vec<ServiceId> = batch.streams.iter().map(|stream| self.counted.learn(stream)).collect();
-        let service_of = |(id, stream): (ServiceId, &Stream)| {
-            let label = cut(&self.counted.names.label(&id), LABEL_BYTES_MAX).into();
-            let service = Service::new(id, label, stream.proxy(), self.seed);
-            Arc::new(service.in_environment(cut(stream.environment(), LABEL_BYTES_MAX)))
-        };
+        let ids: Vec<ServiceId> = batch.streams.iter().map(id_of).collect();
+        ids.iter().zip(&batch.streams).for_each(|(id, stream)| self.counted.learn(id, stream.proxy()));
+        let service_of = |(id, stream): (ServiceId, &Stream)| self.service(id, stream.proxy(), stream.environment());
         let services: Vec<Arc<Service>> = ids.into_iter().zip(&batch.streams).map(service_of).collect();
         let spans = &SpanReader::of(batch, &services);
-        let end_of =
-            |row: usize| batch.time_unix_nano[row].saturating_add(batch.spans.duration[row].max(0).cast_unsigned());
-        let time_of =
-            |row: usize| Timestamp::from_unsigned_nanos(end_of(row)).filter(|end| end.0 != 0).unwrap_or(received);
+        let time_of = |row: usize| {
+            Timestamp::from_unsigned_nanos(end_of(batch, row)).filter(|end| end.0 != 0).unwrap_or(received)
+        };
         let hashes = services.iter().map(|service| (service.hash, &*service.label)).collect();
         let lags = self.counting.lags.of_streams(hashes, &batch.stream, time_of, received);
         let room_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
         let are_new = self.counted.repeats.note(batch, self.seed, room_bytes, received);
         for row in (0..batch.len()).filter(|row| are_new[*row]) {
-            let (nanos, end, stream) = (batch.spans.duration[row].max(0), end_of(row), batch.stream[row] as usize);
-            let seconds = numbers::of_int(nanos) / 1e9;
-            let exemplar = PointExemplar {
-                time_unix_nano: end,
-                value: seconds,
-                trace_id: batch.trace_id[row],
-                span_id: batch.span_id[row],
-            };
-            let status = batch.spans.status[row];
-            let span = CountedSpan {
-                spans,
-                row,
-                service: &services[stream],
-                kind: SpanKind::from_number(batch.spans.kind[row].into()),
-                status,
-                name: cut(batch.body.get(row), LABEL_BYTES_MAX),
-                measured: SpanMeasurement {
-                    span: exemplar,
-                    is_error: status == SpanStatus::Error.number(),
-                    weight: spans.weight(row),
-                    timing: lags[stream].timing(time_of(row)),
-                    received,
-                },
-            };
-            match span.service.proxy {
-                // Envoy's own calls, as to an authorisation service, are ordinary client spans.
-                Some(role) if !span.name.starts_with("async ") => self.count_proxy_span(&span, role),
-                Some(_) | None => self.count_own_span(&span),
+            let stream = batch.stream[row] as usize;
+            let span = CountedSpan::at(spans, row, &services[stream], lags[stream].timing(time_of(row)), received);
+            match span.proxy_role() {
+                Some(role) => self.count_proxy_span(&span, role),
+                None => self.count_own_span(&span),
             }
             if self.has_many_late() {
                 self.flush_late(history);
             }
         }
         self.end_waiting(received, history);
+    }
+
+    fn service(&self, id: ServiceId, proxy: Option<ProxyRole>, environment: &str) -> Arc<Service> {
+        let label = cut(&self.counted.names.label(&id), LABEL_BYTES_MAX).into();
+        Arc::new(Service::new(id, label, proxy, self.seed).in_environment(cut(environment, LABEL_BYTES_MAX)))
     }
 
     /// Charges the table for the recent spans that it remembers.

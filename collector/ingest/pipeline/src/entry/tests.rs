@@ -53,13 +53,14 @@ fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_reported() {
 }
 
 #[test]
-fn entries_of_metrics_hold_their_budget_or_a_verdict() {
+fn entries_of_metrics_hold_their_budget_or_a_verdict_or_remote_spans() {
     let unwritten = WrittenCounts { histograms: 1, exemplars: 2 };
     let verdict = SeriesNote::Verdict(SeriesVerdict { position: 7, ordinals: vec![4], unwritten });
     let verdict_bytes = [7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0];
     for (note, flags, tail) in [
         (SeriesNote::Request { budget_bytes: 9, awaits_verdict: true }, 26, &9u64.to_le_bytes()[..]),
         (verdict, 34, &verdict_bytes[..]),
+        (SeriesNote::RemoteSides(TenantId(16), vec![8, 9].into()), 66, &[16, 0, 0, 0, 2, 0, 0, 0, 8, 9][..]),
     ] {
         let entry = IngestEntry { series: Some(note), ..sample() };
         let bytes = entry.encode_header();

@@ -1,11 +1,11 @@
-//! Turns the body of an entry back into the message that was acknowledged, for a replay and for a replica.
+//! Turns the body of an entry back into the message that was acknowledged, for a replay and for a reader of records.
 //!
 //! Each function asks its caller for memory before it allocates. The outer error is the caller's refusal; the inner one says
 //! that the entry cannot be decoded.
 
 use super::{DecodeError, replay_limits};
 use crate::admission::{Format, json_growth_bytes};
-use crate::entry::IngestEntry;
+use crate::entry::{IngestEntry, SeriesNote};
 use crate::limits::REQUEST_BYTES_MAX;
 use crate::store_queue::Pending;
 use bytes::Bytes;
@@ -98,5 +98,9 @@ pub(super) fn pending_of(header: &IngestEntry, (signal, position): (Telemetry, u
         doubt: None,
         claim: None,
         on_verdict: None,
+        remote_sides: match &header.series {
+            Some(SeriesNote::RemoteSides(tenant, sides)) => Some((*tenant, sides.clone())),
+            Some(SeriesNote::Request { .. } | SeriesNote::Verdict(_)) | None => None,
+        },
     }
 }

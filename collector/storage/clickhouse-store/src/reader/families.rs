@@ -52,12 +52,18 @@ pub(super) fn families(
     pages.records.view.fetch_rows((&statement, Shards::All), bytes_max, watch, family)
 }
 
+/// The SQL for the key of the span whose id is in a column; see [`FAMILY_KEY_FACTOR`].
+pub(super) fn key(column: &str) -> String {
+    format!("reinterpretAsUInt64(substring(trace_id, 9, 8)) * {FAMILY_KEY_FACTOR} + reinterpretAsUInt64({column})")
+}
+
+/// The condition that a span has a [`role`].
+pub(super) fn has(role: u8) -> String {
+    format!("bitAnd(roles, {role}) != 0")
+}
+
 fn sql(pages: &Pages, has_links: bool) -> String {
     let client = pages.records.view.client();
-    let has = |role: u8| format!("bitAnd(roles, {role}) != 0");
-    let key = |id: &str| {
-        format!("reinterpretAsUInt64(substring(trace_id, 9, 8)) * {FAMILY_KEY_FACTOR} + reinterpretAsUInt64({id})")
-    };
     let members = |key: &str, place: &str, (is_proxy, is_message): (&str, &str), role: u8| {
         format!(
             "SELECT {key} AS family, (toUnixTimestamp64Nano(time), bitShiftLeft(bitShiftRight(xxh3(class), 2), 2) + {place}, \

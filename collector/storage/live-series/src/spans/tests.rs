@@ -1,7 +1,13 @@
-use crate::LiveSeriesSettings;
+use super::SpanReader;
+use crate::calls::{Service, key_of};
 use crate::limits::FORGET_AFTER;
 use crate::tests::{Fleet, TENANT, counter, point, push_attribute};
-use model::{AddedAttribute, AddedAttributes, DecodedRecords, PointValue, SpanKind, Stream, Temporality, Value};
+use crate::{LiveSeriesSettings, SpanLookup, WantedSpans};
+use basics::Timestamp;
+use model::{
+    AddedAttribute, AddedAttributes, DecodedRecords, PointValue, ServiceId, SpanKind, Stream, Temporality, Value,
+};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A request with one span, from `SERVICE[.NAMESPACE] ROLE KIND ID PARENT NAME [failed] [key=value]… [th:HEX] [links:ID,…]`.
@@ -44,15 +50,17 @@ fn request(fleet: &Fleet, text: &str) -> DecodedRecords {
     batch
 }
 
-/// The counters of requests, edges and proxies must not depend on the order in which the spans arrive.
+/// The counters of requests, edges and proxies must not depend on the order in which the spans arrive, or on their collectors.
 #[track_caller]
 fn check(spans: &[&str], want: &[&str]) {
     check_counters("traces_", spans, want);
+    check_spread("traces_", spans, want);
 }
 
 #[track_caller]
 fn check_edges(spans: &[&str], want: &[&str]) {
     check_counters("traces_service_graph_", spans, want);
+    check_spread("traces_service_graph_", spans, want);
 }
 
 #[track_caller]
@@ -68,15 +76,61 @@ fn check_counters(prefix: &str, spans: &[&str], want: &[&str]) {
     for order in orders {
         let fleet = Fleet::new();
         order.iter().for_each(|span| fleet.count(&request(&fleet, span)));
+        assert_eq!(totals(prefix, &[fleet]), want, "{order:#?}");
+    }
+}
+
+/// Tries every way to spread the spans over two collectors, and one collector for each.
+#[track_caller]
+fn check_spread(prefix: &str, spans: &[&str], want: &[&str]) {
+    let splits = (0..1 << (spans.len() - 1)).map(|bits| Vec::from_iter((0..spans.len()).map(|at| bits >> at & 1)));
+    for owners in splits.chain([Vec::from_iter(0..spans.len())]) {
+        let fleets = Vec::from_iter(spans.iter().map(|_| Fleet::new()));
+        let stored = Vec::from_iter(owners.iter().zip(spans).map(|(owner, span)| (*owner, request(&fleets[0], span))));
+        stored.iter().for_each(|(owner, span)| fleets[*owner].count(span));
+        for (number, fleet) in fleets.iter().enumerate().cycle().take(7 * fleets.len()) {
+            fleet.pass(Duration::from_secs(2));
+            for lookup in fleet.metrics.span_lookups(TENANT, fleet.now.get()) {
+                let found = stored.iter().filter(|(owner, span)| *owner != number && is_found_by(&lookup, span));
+                for sides in found.filter_map(|(_, span)| fleet.metrics.needed_sides(TENANT, span)) {
+                    fleet
+                        .metrics
+                        .count_remote(fleet.arrival(), &sides, &mut |write| write(&mut *fleet.history.borrow_mut()));
+                }
+            }
+        }
+        assert_eq!(totals(prefix, &fleets), want, "at the collectors {owners:?}: {spans:#?}");
+    }
+}
+
+fn is_found_by(lookup: &SpanLookup, span: &DecodedRecords) -> bool {
+    let kind = SpanKind::from_number(span.spans.kind[0].into());
+    let [own, parent] = [span.span_id[0], span.spans.parent_span_id[0]].map(|id| key_of(&span.trace_id[0], &id));
+    let service = Service::new(ServiceId::default(), "".into(), None, 0);
+    let keys = match lookup.wanted {
+        WantedSpans::Children => SpanReader::of(span, &[service.into()]).links(0).into_iter().chain(parent).collect(),
+        WantedSpans::Requests => Vec::from_iter(own.filter(|_| kind.is_request())),
+        WantedSpans::Producers => Vec::from_iter(own.filter(|_| kind == SpanKind::Producer)),
+    };
+    let start = Timestamp(span.time_unix_nano[0].cast_signed());
+    keys.iter().any(|key| lookup.keys.contains(key)) && lookup.starts.iter().any(|range| range.contains(start))
+}
+
+/// The sums of the counters, once no call waits any more.
+fn totals(prefix: &str, fleets: &[Fleet]) -> Vec<String> {
+    let mut sums: BTreeMap<String, u32> = BTreeMap::new();
+    for fleet in fleets {
         fleet.pass(Duration::from_secs(20));
         fleet.record();
-        let scraped = fleet.scrape();
-        let counters = scraped.lines().filter(|line| line.starts_with(prefix) && line.contains("_total{"));
-        let mut got: Vec<String> =
-            counters.filter(|line| !line.contains("CLIENT") && !line.ends_with(" 0")).map(short).collect();
-        got.sort();
-        assert_eq!(got, want, "{order:#?}");
+        for line in fleet.samples(prefix).iter().filter(|line| line.contains("_total{") && !line.contains("CLIENT")) {
+            let (series, count) = line.rsplit_once(' ').unwrap();
+            *sums.entry(series.to_owned()).or_default() += count.parse::<u32>().unwrap();
+        }
     }
+    let mut lines =
+        Vec::from_iter(sums.iter().filter(|(_, sum)| **sum > 0).map(|(series, sum)| short(&format!("{series} {sum}"))));
+    lines.sort();
+    lines
 }
 
 /// The last word of a counter's name, the values of its labels, and its value.
@@ -97,6 +151,14 @@ fn a_call_through_two_sidecars_is_one_edge_and_one_request() {
         "cart app server 5 4 basket",
     ];
     check(&spans, &["calls cart basket 1", "calls web page 1", "request web cart 1"]);
+}
+
+#[test]
+fn a_service_without_client_spans_calls_the_child_of_its_request() {
+    check_edges(
+        &["edge app server 1 0 in", "web app server 2 1 page failed"],
+        &["failed edge web 1", "request edge web 1"],
+    );
 }
 
 #[test]
@@ -146,7 +208,9 @@ fn a_refused_call_leads_to_the_service_that_it_was_meant_for() {
         "web outbound server 2 1 egress failed response_flags=UO upstream_cluster=outbound|80||stock.shop.svc.cluster.local",
         "web outbound client 3 2 router+stock response_flags=UO",
     ];
-    check(
+    // A collector that has never had a span of `stock` would name the address.
+    check_counters(
+        "traces_",
         &spans,
         &["calls stock other 1", "failed web stock 1", "refusals circuit_breaker web 1", "request web stock 1"],
     );

@@ -1,0 +1,59 @@
+//! Pairs the calls whose two spans went to different collectors, for the metrics that are counted from spans.
+//!
+//! Each collector looks up in ClickHouse what its own waiting calls lack, and appends that to its write-ahead log. A call that
+//! no lookup completes in time counts as if the other side sent no spans. See docs/decisions/0056-pair-calls-through-clickhouse.md.
+
+use crate::limits::{PAIRING_INTERVAL, PAIRING_TASKS, PAIRING_TIMEOUT};
+use crate::sample_writer::MetricSources;
+use basics::TenantId;
+use clickhouse_store::ClickHouseStore;
+use record_store::FetchWatch;
+use service::{Shutdown, Tasks};
+use std::time::Duration;
+use tokio::task::block_in_place;
+use tokio::time::{Instant, timeout_at};
+
+/// Ends one lookup.
+struct Deadline<'a>(Instant, &'a Shutdown);
+
+/// Starts the lookups, which run until `shutdown`.
+pub fn start_call_pairing(tasks: &Tasks, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
+    for number in 0..PAIRING_TASKS {
+        tasks.spawn("clickhouse call pairing", run(number, store.clone(), sources.clone(), shutdown.clone()));
+    }
+}
+
+async fn run(number: u32, store: ClickHouseStore, sources: MetricSources, shutdown: Shutdown) {
+    let mut next = Instant::now();
+    while timeout_at(next, shutdown.requested()).await.is_err() {
+        next = Instant::now() + PAIRING_INTERVAL;
+        if sources.ingest.is_replaying() {
+            continue;
+        }
+        for (_, tenant) in sources.ingest.tenants().all().into_iter().filter(|(_, id)| id.0 % PAIRING_TASKS == number) {
+            block_in_place(|| look_up(tenant, &store, &sources, &shutdown));
+        }
+    }
+}
+
+fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
+    let MetricSources { ingest, fleet, collector, .. } = sources;
+    for lookup in fleet.span_lookups(tenant, ingest.now()) {
+        let deadline = Deadline(Instant::now() + PAIRING_TIMEOUT, shutdown);
+        store.find_remote_spans((tenant, *collector), &lookup, &deadline, &mut |spans| {
+            if let Some(sides) = fleet.needed_sides(tenant, spans) {
+                ingest.append_remote_sides(tenant, sides);
+            }
+        });
+        if Instant::now() >= deadline.0 {
+            tracing::warn!(%tenant, calls = lookup.keys.len(), "a lookup in ClickHouse timed out; service graph metrics may lack calls");
+            return;
+        }
+    }
+}
+
+impl FetchWatch for Deadline<'_> {
+    fn time_left(&self) -> Option<Duration> {
+        self.0.checked_duration_since(Instant::now()).filter(|_| !self.1.is_requested())
+    }
+}

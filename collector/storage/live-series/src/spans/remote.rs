@@ -1,0 +1,63 @@
+//! Reads the spans of other collectors as sides of the calls that wait here, and counts those calls.
+//!
+//! The two steps are apart so that the sides can pass through the write-ahead log. A replay then reaches the same totals.
+
+use super::{CountedSpan, SpanReader, id_of};
+use crate::calls::{RemoteRole, RemoteSide, Service, SpanKey};
+use crate::counted::{Timing, WithHistory};
+use crate::table::Table;
+use basics::Timestamp;
+use model::{DecodedRecords, Environment, SpanKind, Stream};
+
+impl Table {
+    /// The sides among the spans of other collectors that waiting calls need.
+    pub(crate) fn needed_sides(&self, batch: &DecodedRecords) -> Vec<RemoteSide> {
+        let service_of = |stream: &Stream| self.service(id_of(stream), stream.proxy(), stream.environment());
+        let services = Vec::from_iter(batch.streams.iter().map(service_of));
+        let (spans, mut needed) = (SpanReader::of(batch, &services), Vec::new());
+        for (row, stream) in batch.stream.iter().enumerate() {
+            let span = CountedSpan::at(&spans, row, &services[*stream as usize], Timing::Live, self.counting.received);
+            let roles = roles_of(&span).into_iter();
+            let sides = roles.filter_map(|(role, key)| Some(RemoteSide { role, key: key?, side: span.side() }));
+            needed.extend(sides.filter(|side| self.counted.calls.needs(side)));
+        }
+        needed
+    }
+
+    /// Counts the calls that remote sides complete.
+    pub(crate) fn count_remote(&mut self, sides: Vec<RemoteSide>, received: Timestamp, history: WithHistory<'_>) {
+        for mut remote in sides {
+            let Service { id, proxy, environment, .. } = &*remote.side.service;
+            // Its label may change when the service becomes known.
+            self.counted.learn(id, *proxy);
+            let environment = if environment.is_empty() { Environment::NONE } else { environment };
+            remote.side.service = self.service(id.clone(), *proxy, environment);
+            for outcome in self.counted.calls.add_remote(remote, received) {
+                self.count_outcome(outcome, received);
+            }
+            if self.has_many_late() {
+                self.flush_late(history);
+            }
+        }
+        self.end_waiting(received, history);
+    }
+}
+
+/// What a span may be to others, in the order in which [`Table::count_spans`] tries that.
+fn roles_of(span: &CountedSpan<'_>) -> Vec<(RemoteRole, Option<SpanKey>)> {
+    let [own, parent] = span.keys();
+    let of_request = [(RemoteRole::Request, own), (RemoteRole::Callee, parent)];
+    match (span.proxy_role(), span.kind) {
+        (Some(role), _) if own.is_some() && span.spans.is_attempt(span.row, role) => {
+            vec![(RemoteRole::Attempt, parent)]
+        }
+        (Some(_), _) => vec![(RemoteRole::Callee, parent)],
+        (None, SpanKind::Server) => of_request.into(),
+        (None, SpanKind::Producer) => vec![(RemoteRole::Producer, own)],
+        (None, SpanKind::Consumer) => {
+            let producers = span.spans.links(span.row).into_iter().chain(parent);
+            producers.map(|key| (RemoteRole::Consumer, Some(key))).chain(of_request).collect()
+        }
+        (None, SpanKind::Client | SpanKind::Internal | SpanKind::Unspecified) => Vec::new(),
+    }
+}
