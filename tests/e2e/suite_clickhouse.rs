@@ -21,7 +21,7 @@ use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::Path;
 use testkit::DEADLINE;
-use testkit::clickhouse::{CLUSTER, ClickHouse};
+use testkit::clickhouse::{CLUSTER, ClickHouse, ClickHouseNode};
 use testkit::http_client::get;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
@@ -71,11 +71,13 @@ fn name_of(process: &OutriggerProcess) -> String {
 /// Starts three shards, and gives them the tables that the command prints.
 fn three_shards(dir: &Path) -> ClickHouse {
     let cluster = ClickHouse::start(dir, 3).unwrap();
-    let schema = run(&format!("outrigger data clickhouse-schema --cluster {CLUSTER}"));
-    for node in &cluster.nodes {
-        schema.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
-    }
+    cluster.nodes.iter().for_each(|node| create_tables(node, CLUSTER));
     cluster
+}
+
+fn create_tables(node: &ClickHouseNode, cluster: &str) {
+    let schema = run(&format!("outrigger data clickhouse-schema --cluster {cluster}"));
+    schema.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
 }
 
 /// A collector in a directory of this name that stores at this address.

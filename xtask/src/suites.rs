@@ -152,6 +152,7 @@ pub(crate) const SUITES: &[Suite] = &[
             "collector/src/clickhouse",
             "collector/src/share",
             "collector/storage/metric-store/src/external",
+            "collector/storage/live-series/src/calls",
             "collector/alerting/alerts/src/runner/lea",
             "tests/e2e/suite_clickhouse",
             "tests/real-input/clickhouse/",

@@ -1,6 +1,6 @@
 //! Real ClickHouse servers for a test or a measurement: their own directories, their own ports on loopback, and an end.
 //!
-//! `tests/real-input/clickhouse/prepare.sh` installs them. They have no users and no replicated tables.
+//! `tests/real-input/clickhouse/prepare.sh` installs them. They have no TLS and no replicated tables.
 //!
 //! Start at [`ClickHouse::start`].
 
@@ -109,6 +109,14 @@ impl ClickHouseNode {
             }
             thread::sleep(Duration::from_millis(50));
         }
+    }
+
+    /// Restarts it with further elements in its configuration, which is the file `config.xml` in its working directory.
+    pub fn restart_with(&mut self, elements: &str) -> io::Result<()> {
+        let path = self.dir.join("config.xml");
+        fs::write(&path, fs::read_to_string(&path)?.replace("</clickhouse>", &format!("{elements}</clickhouse>")))?;
+        self.kill();
+        self.run()
     }
 
     /// Ends it at once.

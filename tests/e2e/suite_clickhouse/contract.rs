@@ -10,7 +10,7 @@ use model::{CollectorId, Filter, Record, RecordPosition, Signal, TimeRange, Time
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-use record_store::{RecordStore, RetentionRules, Snapshot};
+use record_store::{RecordStore, RetentionRule, RetentionRules, Snapshot};
 use service::SystemClock;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -142,6 +142,54 @@ fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
     records.iter_mut().for_each(|record| record.position.time = NOW);
     shards.store("shop", 1, records.into());
     shards.check_counts(&shards.snapshot(), &search_lang::parse("code.x>0", NOW).unwrap());
+}
+
+#[test]
+fn records_are_found_after_thousands_of_failed_inserts() {
+    let mut shards = Shards::start();
+    shards.store("shop", 1, vec![record("paid")]);
+    let more = "INSERT INTO outrigger.commits_local SELECT * REPLACE (intHash64(arrayJoin(range(9000))) AS run) FROM outrigger.commits_local";
+    shards.cluster.nodes[0].sql(more).unwrap();
+    shards.check(&shards.snapshot(), &Filter::All);
+}
+
+#[test]
+fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
+    let mut shards = Shards::start();
+    shards.store("shop", 1, vec![record("paid")]);
+    let delete = || shards.snapshot().external().unwrap().delete(&[(CollectorId(9), vec![1])].into(), TimeRange::ALL);
+    let on_all = |sql: &str| shards.cluster.nodes.iter().for_each(|node| drop(node.sql(sql).unwrap()));
+    delete().unwrap();
+    // With these, the list is as long as a query memory of 1 GiB allows.
+    on_all(
+        "INSERT INTO outrigger.deleted_local SELECT * REPLACE (arrayJoin(range(2, 4194305)) AS id) FROM outrigger.deleted_local",
+    );
+    assert!(delete().unwrap_err().1.contains("raise collector.clickhouse.query_memory"));
+    shards.check(&shards.snapshot(), &Filter::All);
+    on_all("TRUNCATE TABLE outrigger.deleted_local");
+    delete().unwrap();
+}
+
+#[test]
+fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
+    let (shards, tenant) = (Shards::start(), "shop".parse().unwrap());
+    let of_errors = RetentionRule { levels: vec![Some(model::Level::Error)], keep: KEEP, ..RetentionRule::default() };
+    let rules = RetentionRules { rules: [of_errors].into(), ..RetentionRules::uniform(Duration::from_secs(1)) };
+    let (mut insert, mut span) = (Insert::new(Signal::Spans, CollectorId(1)), record("GET /"));
+    insert.outlasted = crate::ways_in::now();
+    span.position.time = insert.outlasted.saturating_sub(Duration::from_secs(60));
+    let (kind, status) = (model::SpanKind::Server, model::SpanStatus::Ok);
+    span.span = Some(model::Span { duration_nanos: 1, parent_span_id: None, kind, status, added: Default::default() });
+    shards.runtime.block_on(async {
+        for sequence in 0..2 {
+            span.position.sequence = sequence;
+            insert.add_stored(&tenant, std::slice::from_ref(&span), &rules.of_name(None), &mut KnownStreams::default());
+            insert.send(&shards.client, Run(1)).await.unwrap();
+            insert.clear_rows();
+        }
+        insert.commit(Run(1), 1).publish(&shards.client).await.unwrap();
+    });
+    assert_eq!(shards.cluster.nodes[0].sql("SELECT count() FROM outrigger.otel_traces").unwrap(), "2");
 }
 
 #[test]

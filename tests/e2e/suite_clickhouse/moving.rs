@@ -70,4 +70,6 @@ fn an_interrupted_move_is_continued_and_another_collector_finds_all_once() {
         assert_eq!(["visitors", "count_over_time(visitors[1h])"].map(|query| value(process, None, query)), ["42", "1"]);
         eventually(process, "shown the view", || ask(process, "/api/v1/views")["views"][0]["name"] == "orders");
     }
+    node.sql("OPTIMIZE TABLE outrigger.logs FINAL").unwrap();
+    assert_eq!(node.sql("SELECT count() FROM outrigger.logs WHERE body = 'order deleted'").unwrap(), "0");
 }

@@ -1,24 +1,35 @@
 //! What an operator meets: errors at the start, a change of store, the live tail, and queries that are given up.
 
-use super::{json, plan_of};
+use super::{Fleet, create_tables, json, plan_of};
+use crate::calls::{ask, gauge, post, send_json, value};
 use crate::dashboards::{CLICKHOUSE_ROW, evaluate, panel_queries};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::ways_in::found;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use testkit::clickhouse::ClickHouse;
 use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::repository;
 use tests::prometheus::Prometheus;
+use tests::senders::{History, LoadPlan, Senders};
 
 #[track_caller]
 fn check_refused(plan: &ProcessPlan, want: &str) {
     let error = OutriggerProcess::start_accepting(plan, DEADLINE).unwrap_err().to_string();
     assert!(error.contains(want), "{error}");
+}
+
+/// Adds keys to `collector.clickhouse`.
+fn with_keys(plan: ProcessPlan, more: &str) -> ProcessPlan {
+    ProcessPlan { collector_yaml: plan.collector_yaml.replace(" }", &format!(", {more} }}")), ..plan }
+}
+
+fn replica(address: SocketAddr) -> String {
+    format!("<replica><host>{}</host><port>{}</port></replica>", address.ip(), address.port())
 }
 
 fn send(process: &OutriggerProcess, line: &str) {
@@ -33,16 +44,90 @@ fn a_wrong_setting_is_explained_at_the_start() {
     check_refused(&plan_of(dir.path(), "a", reserve_address().unwrap()), "check collector.clickhouse.url");
     check_refused(&plan_of(dir.path(), "a", node.native), "is not the HTTP interface of ClickHouse");
     check_refused(&plan_of(dir.path(), "a", node.http), "clickhouse-schema --cluster shards");
-    let with = |more: &str| {
-        let plan = plan_of(dir.path(), "a", node.http);
-        ProcessPlan { collector_yaml: plan.collector_yaml.replace(" }", &format!(", {more} }}")), ..plan }
-    };
+    let with = |more: &str| with_keys(plan_of(dir.path(), "a", node.http), more);
     check_refused(&with("user: nobody"), "has refused the user \"nobody\"");
     check_refused(&with("password_file: /no/such/file"), "cannot read collector.clickhouse.password_file");
     node.sql("CREATE DATABASE later")
         .and_then(|_| node.sql("CREATE VIEW later.schema_version AS SELECT toUInt32(9) AS version, '' AS cluster"))
         .unwrap();
     check_refused(&with("database: later"), "have version 9");
+}
+
+#[test]
+fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
+    let guide = fs::read_to_string(repository().join("docs/operations/clickhouse.md")).unwrap();
+    let table = guide.split_once("| Grant | For |").unwrap().1.split_once("\n\n").unwrap().0;
+    let grants: String =
+        table.split('`').skip(1).step_by(2).map(|grant| format!("<query>GRANT {grant}</query>")).collect();
+    for start in [Fleet::of_one_server, Fleet::of_three_shards] {
+        let mut fleet = start();
+        let user = |name: &str, grants: &str| {
+            format!("<{name}><password>s3:cret</password><grants>{grants}</grants></{name}>")
+        };
+        let users = user("granted", &grants) + &user("guest", "<query>GRANT SELECT ON system.clusters</query>");
+        let users = format!("<profiles><default/></profiles><users><default><password/></default>{users}</users>");
+        fleet.clickhouse.nodes[0].restart_with(&format!("<users_config>config.xml</users_config>{users}")).unwrap();
+        let plan = |user: &str, password: &str| {
+            let file = fleet.dir.path().join("password");
+            fs::write(&file, format!("{password}\n")).unwrap();
+            with_keys(fleet.plan(&format!("as-{user}")), &format!("user: {user}, password_file: {}", file.display()))
+        };
+        check_refused(&plan("granted", "wrong"), "has refused the user \"granted\"");
+        check_refused(&plan("guest", "s3:cret"), "lacks a right");
+        let process = start_ready(&plan("granted", "s3:cret"));
+        send(&process, "order placed");
+        send_json(&process, "/v1/metrics", &gauge("visitors", "shop", 42));
+        let (name, pause) = ("calls".to_owned(), std::time::Duration::ZERO);
+        let load = LoadPlan { name, senders: 1, records_per_request: 5, requests_max: 1, pause };
+        Senders::start_spans(process.otlp_http, &load, &History::default()).join();
+        post(&process, "/api/v1/views", &serde_json::json!({ "name": "orders", "path": "/ui/logs" }));
+        assert_eq!(post(&process, "/api/v1/logs/delete", &serde_json::json!({ "q": "order" }))["deleted"], 1);
+        assert_eq!(value(&process, None, "visitors"), "42");
+        assert!(ask(&process, "/api/v1/services/graph?since=30d")["cut_short"].is_null());
+        assert!(!process.printed().contains("lacks a right"), "{}", process.printed());
+        stopped_cleanly(process);
+    }
+}
+
+#[test]
+fn replicas_that_would_double_or_miss_records_are_refused() {
+    let mut fleet = Fleet::of_one_server();
+    let [own, other] = [fleet.clickhouse.nodes[0].native, reserve_address().unwrap()].map(replica);
+    let pair = format!("<shard><internal_replication>true</internal_replication>{own}{other}</shard>");
+    let cases = [
+        ("twice", format!("<shard>{own}{other}</shard>"), "set internal_replication to true"),
+        ("uneven", format!("{pair}<shard>{other}</shard>"), "the same number of replicas"),
+        ("plain", pair, "clickhouse-schema --replicated"),
+    ];
+    let clusters: String = cases.iter().map(|(name, shards, _)| format!("<{name}>{shards}</{name}>")).collect();
+    fleet.clickhouse.nodes[0].restart_with(&format!("<remote_servers>{clusters}</remote_servers>")).unwrap();
+    for (name, _, want) in cases {
+        create_tables(&fleet.clickhouse.nodes[0], name);
+        check_refused(&fleet.plan("a"), want);
+        fleet.clickhouse.nodes[0].sql("DROP DATABASE outrigger SYNC").unwrap();
+    }
+}
+
+#[test]
+fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
+    let [mut front, mut shard] = [Fleet::of_one_server(), Fleet::of_one_server()];
+    let cluster = format!(
+        "<remote_servers><far><shard>{}</shard></far></remote_servers>",
+        replica(shard.clickhouse.nodes[0].native)
+    );
+    for fleet in [&mut shard, &mut front] {
+        fleet.clickhouse.nodes[0].restart_with(&cluster).unwrap();
+        create_tables(&fleet.clickhouse.nodes[0], "far");
+    }
+    let process = front.start("a");
+    send(&process, "order placed");
+    found(&process, "order", 1);
+    shard.clickhouse.nodes[0].kill();
+    eventually("the collector says that it cannot read the commits", || {
+        let result = ask(&process, "/api/v1/logs/search?q=order");
+        assert!(result["cut_short"].is_string(), "{result}");
+        process.printed().contains("cannot read the commits")
+    });
 }
 
 #[test]
@@ -138,7 +223,7 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
 
 #[test]
 fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector() {
-    let fleet = super::Fleet::of_one_server();
+    let fleet = Fleet::of_one_server();
     let (plan, backup) = (fleet.plan("a"), fleet.dir.path().join("backup"));
     let store = |line: &str| {
         let process = start_ready(&plan);

@@ -171,15 +171,20 @@ def send_day(folder, args, start):
 def findings(args, tenant, start, end):
     while any(account["in_flight"] for account in json.loads(call(f"{args.web}/api/v1/ingest", tenant))["accounts"]):
         time.sleep(0.1)
-    # A collector that is still writing to ClickHouse reports itself as missing.
-    while any(one["state"] == "behind" for one in json.loads(call(f"{args.web}/api/v1/collectors", tenant))["collectors"]):
-        time.sleep(1)
     found = json.loads(call(f"{args.web}/api/v1/findings?start={start // SECOND}&end={end // SECOND + 1}", tenant))
     assert not found.get("cut_short"), found
     return found
 
 
+def wait_for_clickhouse(args):
+    """Waits until ClickHouse, if there is one, has all that was sent, and the collector has had time to read that."""
+    soon = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + 3))
+    while any((one["stored_until"] or "") < soon for one in json.loads(call(f"{args.web}/api/v1/collectors", "default"))["collectors"]):
+        time.sleep(0.5)
+
+
 def judge(args, cases):
+    wait_for_clickhouse(args)
     first = among_three = 0
     for case in cases:
         found = findings(args, case["tenant"], case["end"] - 15 * 60 * SECOND, case["end"])

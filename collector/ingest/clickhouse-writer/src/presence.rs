@@ -55,7 +55,10 @@ impl Presence {
     /// Waits until the commits that were read cover all that any collector has acknowledged so far, or until it counts as overdue.
     pub async fn catch_up(&self) {
         let (now, end) = (self.ingest.now(), Instant::now() + OVERDUE + HEARTBEAT_INTERVAL);
-        let is_awaited = |other: &Heartbeat| other.complete_until < now && !self.is_overdue(other);
+        // A collector that has just restarted does not know yet how far it has come.
+        let is_awaited = |other: &Heartbeat| {
+            other.complete_until == Timestamp::MIN || (other.complete_until < now && !self.is_overdue(other))
+        };
         // The list may lack a collector that has just started, and is empty just after the start of this one.
         self.read_heartbeats().await;
         loop {

@@ -1,7 +1,7 @@
 //! Sends statements to the HTTP interface of one server, which passes them on to the shards.
 //!
 //! Always true:
-//! - an insert returns only when every shard has written its rows;
+//! - an insert returns only when every shard has written its rows, on all its replicas unless the user's profile sets a quorum;
 //! - ClickHouse cancels a read when its future is dropped, because that closes the connection.
 //!
 //! Start at [`Client::select`].
@@ -22,6 +22,7 @@ use service::Secret;
 use service::http_client::{HttpClient, Incoming};
 use service::tls::{ClientTlsFiles, client_config};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&ski
     &max_partitions_per_insert_block=0&wait_end_of_query=1";
 /// Equal inserts are not repeats: their runs tell.
 const NO_DEDUPLICATION: &str = "insert_deduplicate=0&deduplicate_insert=disable";
-/// A replica that lags would have a commit without its records. By default, a busy shard counts as down after a second.
+/// On shared storage, a replica that lags would have a commit without its records. By default, a busy shard counts as down after a second.
 const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
     &select_sequential_consistency=1&connect_timeout_with_failover_ms=3000&connect_timeout_with_failover_secure_ms=3000";
 /// Separates the fields of a form. No field has a line that begins with two hyphens.
@@ -61,6 +62,8 @@ pub struct Client {
     authorization: Secret<String>,
     /// The name of the cluster that the tables are for, once it is known; empty for one server.
     pub(crate) cluster: Arc<OnceLock<String>>,
+    /// The replicas of each shard that must confirm an insert; 0 leaves that to the server.
+    pub(crate) quorum: Arc<AtomicU64>,
 }
 
 /// The shards that a read needs.
@@ -94,11 +97,16 @@ impl Client {
             authorization: Secret::new(format!("Basic {}", BASE64_STANDARD.encode(credentials))),
             settings,
             cluster: Arc::default(),
+            quorum: Arc::default(),
         })
     }
 
     pub(crate) fn database(&self) -> &str {
         &self.settings.database
+    }
+
+    pub(crate) fn query_memory_bytes(&self) -> u64 {
+        self.settings.query_memory_bytes
     }
 
     /// The full name of a table.
@@ -133,7 +141,11 @@ impl Client {
         sql: &str,
         rows: Option<Bytes>,
     ) -> Result<(), ClickHouseError> {
-        let query = format!("{WRITE_SETTINGS}&{settings}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
+        let quorum = match self.quorum.load(Ordering::Relaxed) {
+            0 => String::new(),
+            replicas => format!("&insert_quorum={replicas}"),
+        };
+        let query = format!("{WRITE_SETTINGS}{quorum}&{settings}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
         let header = rows.is_some().then(|| (CONTENT_ENCODING, "zstd".to_owned()));
         let header = header.unwrap_or_else(|| (http::header::CONTENT_LENGTH, "0".to_owned()));
         let run = async {

@@ -136,7 +136,10 @@ impl Heartbeat {
 }
 
 /// The runs of all tenants.
-pub(crate) async fn read_runs(client: &Client) -> Result<Vec<(TenantName, Subject, CommittedRun)>, ClickHouseError> {
+pub(crate) async fn read_runs(
+    client: &Client,
+    shards: Shards,
+) -> Result<Vec<(TenantName, Subject, CommittedRun)>, ClickHouseError> {
     let sql = format!(
         "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest), \
          toUInt32(max(expires)) FROM {} GROUP BY tenant, signal, collector, run",
@@ -152,7 +155,7 @@ pub(crate) async fn read_runs(client: &Client) -> Result<Vec<(TenantName, Subjec
         let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
         Some((tenant, *subjects.iter().find(|known| known.name() == subject)?, run))
     };
-    client.look_up(&Statement::plain(sql), Shards::Reachable, run).await
+    client.look_up(&Statement::plain(sql), shards, run).await
 }
 
 /// The position in a collector's write-ahead log up to which the records of a signal are visible; 0 without any.

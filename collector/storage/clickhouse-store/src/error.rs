@@ -56,6 +56,14 @@ pub enum ClickHouseError {
          `outrigger data clickhouse-schema --cluster {0}`, or without --cluster to use this server alone"
     )]
     NoClusterTables(String),
+    /// The replicas of the cluster would not all hold each row once.
+    #[error("cannot use the replicas of the ClickHouse cluster {cluster:?}; {remedy}")]
+    Replicas {
+        /// Its name.
+        cluster: String,
+        /// What to change.
+        remedy: &'static str,
+    },
     /// The server that was asked cannot reach a shard.
     #[error("a shard of ClickHouse cannot be reached: {0}")]
     Shard(String),
@@ -83,6 +91,7 @@ impl ClickHouseError {
             | ClickHouseError::Tls(_)
             | ClickHouseError::NoTable(_)
             | ClickHouseError::NoClusterTables(_)
+            | ClickHouseError::Replicas { .. }
             | ClickHouseError::OldServer(_)
             | ClickHouseError::SchemaVersion(_) => ErrorClass::Invalid,
             ClickHouseError::Credentials { .. } | ClickHouseError::Rights(_) => ErrorClass::Forbidden,

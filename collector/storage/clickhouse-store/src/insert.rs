@@ -9,7 +9,7 @@ use crate::limits::{INSERT_BYTES, INSERT_TENANTS_MAX, KNOWN_STREAMS_MAX};
 use crate::requests::{self, StoredRequest};
 use crate::row_binary::RowWriter;
 use crate::rows::{self, RowContext};
-use crate::schema::{Column, written_columns};
+use crate::schema::{Column, check_tables, written_columns};
 use basics::{TenantName, TextHash, Timestamp};
 use bytes::Bytes;
 use engine::retention::TenantRetention;
@@ -113,7 +113,7 @@ impl Insert {
             }
             let Insert { signal, collector, .. } = *self;
             let expires = match after(keep.of_severity(Severity(resolved.severity[row]))) {
-                _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => 0,
+                _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => seconds_of(Timestamp::MIN),
                 own if signal == Signal::Spans && own < seconds_of(self.outlasted) => {
                     own.max(after(keep.of_severity(Level::Error.lowest())))
                 }
@@ -222,7 +222,7 @@ impl Insert {
 
     /// Drops the rows that were sent. Its commit still covers them, so further ones can follow in the same run.
     pub fn clear_rows(&mut self) {
-        *self = Insert { tenants: std::mem::take(&mut self.tenants), ..Insert::new(self.signal, self.collector) };
+        (self.records, self.streams, self.marker, self.requests, self.last) = Default::default();
     }
 
     /// Appends their marks to the rows of a request, which begin at `start` and end at `ends` from there.
@@ -273,6 +273,10 @@ pub(crate) async fn insert_rows(
 ) -> Result<(), ClickHouseError> {
     if rows.is_empty() {
         return Ok(());
+    }
+    // After a start without ClickHouse, the quorum is not known yet.
+    if client.cluster.get().is_none() {
+        check_tables(client).await?;
     }
     let columns =
         Vec::from_iter(columns.map(|(name, kind, _)| format!("{name} {}", kind.replace('\'', "\\'")))).join(", ");

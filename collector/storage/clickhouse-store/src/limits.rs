@@ -58,10 +58,12 @@ pub(crate) const PATTERNS_MAX: usize = 100_000;
 pub(crate) const SPANS_PER_SLOW_TRACE: usize = 50;
 /// Most deletes of one tenant and signal whose data has not expired. Further ones are refused.
 pub(crate) const DELETES_MAX: usize = 4_000;
+/// A read holds the ids of all deleted data in its range. A delete is refused unless a read has this much memory for each.
+pub(crate) const DELETED_ID_BYTES: u64 = 256;
 /// A lookup of other collectors' spans fetches at most this many. The next one fetches further ones.
 pub(crate) const REMOTE_SPANS_MAX: usize = 100_000;
-/// Most hashes of requests, sequences or keys of spans in one parameter.
-pub(crate) const REQUESTS_PER_PARAMETER_MAX: usize = 4_000;
+/// Most 64-bit numbers in one parameter.
+pub(crate) const NUMBERS_PER_PARAMETER_MAX: usize = 4_000;
 
 /// A writer forgets which series it has stored when it knows this many, and stores them again.
 pub(crate) const KNOWN_SERIES_MAX: usize = 1_800_000;

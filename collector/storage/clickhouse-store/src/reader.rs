@@ -24,7 +24,7 @@ use basics::{Clock, TenantId, TenantName, Timestamp, error_chain};
 use model::{Telemetry, TimeRange};
 use parking_lot::{Mutex, RwLock};
 use record_store::FetchWatch;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -87,7 +87,12 @@ impl ClickHouseStore {
             check_tables(client).await?;
         }
         let mut all: HashMap<(TenantName, Subject), Vec<CommittedRun>> = HashMap::new();
-        for (tenant, subject, run) in read_runs(client).await? {
+        let mut runs = read_runs(client, Shards::Reachable).await?;
+        // Without any reachable shard, ClickHouse returns no rows and no error. A shard that was added lacks the earlier commits.
+        if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
+            runs = read_runs(client, Shards::All).await?;
+        }
+        for (tenant, subject, run) in runs {
             all.entry((tenant, subject)).or_default().push(run);
         }
         let runs =
@@ -103,6 +108,15 @@ impl ClickHouseStore {
     /// Whether new snapshots show all that was committed before this monotonic time.
     pub fn shows_commits_until(&self, time: Duration) -> bool {
         self.0.committed.read().read_at >= Some(time)
+    }
+
+    fn knows_other_runs(&self, ids: &HashSet<u64>) -> bool {
+        let (committed, now) = (self.0.committed.read(), seconds_of(self.0.clock.now()));
+        committed
+            .runs
+            .values()
+            .flat_map(|(_, runs)| runs.iter())
+            .any(|run| run.expires > now && !ids.contains(&run.run))
     }
 
     fn view(&self, signal: Telemetry, tenant: TenantId) -> View {
@@ -128,8 +142,8 @@ impl View {
 
     /// The conditions for the tenant's rows that some runs have committed, and that have not expired.
     fn committed_by(&self, runs: &[CommittedRun], parameters: &mut Parameters) -> [String; 3] {
-        let ids = parameters.list("UInt64", runs.iter().map(|run| run.run));
-        let ends = parameters.list("UInt64", runs.iter().map(|run| run.next_sequence));
+        let ids = parameters.long_list(runs.iter().map(|run| run.run));
+        let ends = parameters.long_list(runs.iter().map(|run| run.next_sequence));
         [
             format!("tenant = {}", parameters.text(&self.tenant)),
             format!("expires > toDateTime({})", parameters.number("UInt32", seconds_of(self.now))),

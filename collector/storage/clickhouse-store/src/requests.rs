@@ -11,7 +11,7 @@ use crate::client::{Client, Shards};
 use crate::commits::{Run, read_runs};
 use crate::error::ClickHouseError;
 use crate::insert::compressed;
-use crate::limits::{CLAIM_POLL_INTERVAL, CLAIM_WAIT, REQUESTS_PER_PARAMETER_MAX};
+use crate::limits::{CLAIM_POLL_INTERVAL, CLAIM_WAIT, NUMBERS_PER_PARAMETER_MAX};
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
 use basics::Timestamp;
@@ -90,7 +90,7 @@ async fn other_copies(
     window: Duration,
 ) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
     let mut copies = Vec::new();
-    for requests in requests.chunks(REQUESTS_PER_PARAMETER_MAX) {
+    for requests in requests.chunks(NUMBERS_PER_PARAMETER_MAX) {
         let mut parameters = Parameters::default();
         let hashes = parameters.list("UInt64", requests.iter().map(|request| request.hash & u128::from(u64::MAX)));
         let earliest = requests.iter().map(|request| request.received).min().unwrap_or_default();
@@ -117,7 +117,7 @@ async fn other_copies(
         return Ok(states);
     }
     let mut runs: HashMap<u64, (CollectorId, u64)> = HashMap::new();
-    for (_, _, run) in read_runs(client).await? {
+    for (_, _, run) in read_runs(client, Shards::All).await? {
         let (_, next) = runs.entry(run.run).or_insert((run.collector, 0));
         *next = run.next_sequence.max(*next);
     }

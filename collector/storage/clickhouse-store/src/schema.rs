@@ -7,8 +7,10 @@
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
-use crate::statement::Statement;
+use crate::row_binary::RowReader;
+use crate::statement::{Parameters, Statement};
 use model::Signal;
+use std::sync::atomic::Ordering;
 
 /// The version of the tables.
 pub(crate) const VERSION: u32 = 1;
@@ -378,12 +380,15 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     check_tables(client).await
 }
 
-/// Checks the version of the tables, and learns the name of their cluster.
+/// Checks the version of the tables, and learns the name of their cluster and its quorum.
 pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError> {
     let statement = Statement::plain(format!("SELECT version, cluster FROM {}", client.table("schema_version")));
     let found = client.look_up(&statement, Shards::All, |row| Some((row.u32()?, row.text()?.to_owned()))).await?;
     match found.into_iter().next().unwrap_or_default() {
         (VERSION, cluster) if cluster.is_empty() || is_identifier(&cluster) => {
+            if !cluster.is_empty() {
+                client.quorum.store(quorum_of(client, &cluster).await?, Ordering::Relaxed);
+            }
             client.cluster.get_or_init(|| cluster);
             Ok(())
         }
@@ -392,8 +397,41 @@ pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError>
     }
 }
 
-/// Fails unless every shard answers.
+/// A read may go to any replica, so all of them must have a row before it is committed. 0 without replicas, and if the user's profile
+/// sets a quorum.
+async fn quorum_of(client: &Client, cluster: &str) -> Result<u64, ClickHouseError> {
+    let mut parameters = Parameters::default();
+    let (name, database) = (parameters.text(cluster), parameters.text(client.database()));
+    let sql = format!(
+        "SELECT count(), toUInt8(min(internal_replication)), toString(getSetting('insert_quorum')), \
+         toUInt8('MergeTree' IN (SELECT engine FROM system.tables WHERE database = {database} AND name = 'logs_local')) \
+         FROM system.clusters WHERE cluster = {name} GROUP BY shard_num"
+    );
+    let shard = |row: &mut RowReader<'_>| Some((row.u64()?, row.u8()? == 1, row.text()? != "0", row.u8()? == 1));
+    let shards = client.look_up(&Statement { sql, parameters }, Shards::All, shard).await?;
+    let refuse = |remedy| Err(ClickHouseError::Replicas { cluster: cluster.to_owned(), remedy });
+    let mut quorum = 0;
+    for &(replicas, is_internal, has_quorum, is_plain) in shards.iter().filter(|(replicas, ..)| *replicas > 1) {
+        if !is_internal {
+            return refuse("set internal_replication to true for each shard, or records would be stored twice");
+        }
+        if !has_quorum && shards.iter().any(|(other, ..)| *other != replicas) {
+            return refuse("give all shards the same number of replicas, or set insert_quorum in the user's profile");
+        }
+        if is_plain {
+            return refuse("create the tables with the SQL of `outrigger data clickhouse-schema --replicated`");
+        }
+        quorum = if has_quorum { 0 } else { replicas };
+    }
+    Ok(quorum)
+}
+
+/// Fails unless every server that an insert needs answers.
 pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
-    let statement = Statement::plain(format!("SELECT count() FROM {}", client.table("collectors")));
+    let table = match client.cluster().filter(|_| client.quorum.load(Ordering::Relaxed) > 0) {
+        Some(cluster) => format!("clusterAllReplicas('{cluster}', {})", client.local_table("collectors")),
+        None => client.table("collectors"),
+    };
+    let statement = Statement::plain(format!("SELECT count() FROM {table}"));
     client.look_up(&statement, Shards::All, |row| row.u64()).await.map(drop)
 }

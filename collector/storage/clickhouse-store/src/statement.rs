@@ -1,6 +1,6 @@
 //! SQL with bound parameters.
 
-use crate::limits::{PARAMETER_BYTES_MAX, PARAMETERS_MAX};
+use crate::limits::{NUMBERS_PER_PARAMETER_MAX, PARAMETER_BYTES_MAX, PARAMETERS_MAX};
 use std::fmt::Display;
 
 /// The last time that is sent as a bound, in 2096. Later ones overflow ClickHouse's dates, and no record has one.
@@ -47,6 +47,16 @@ impl Parameters {
     pub(crate) fn list(&mut self, kind: &str, numbers: impl IntoIterator<Item = impl Display>) -> String {
         let numbers: Vec<String> = numbers.into_iter().map(|number| number.to_string()).collect();
         self.add(&format!("Array({kind})"), format!("[{}]", numbers.join(",")))
+    }
+
+    /// Like [`Parameters::list`], for more numbers than ClickHouse accepts in one value.
+    pub(crate) fn long_list(&mut self, numbers: impl IntoIterator<Item = u64>) -> String {
+        let numbers = Vec::from_iter(numbers);
+        if numbers.len() <= NUMBERS_PER_PARAMETER_MAX {
+            return self.list("UInt64", numbers);
+        }
+        let pieces = Vec::from_iter(numbers.chunks(NUMBERS_PER_PARAMETER_MAX).map(|piece| self.list("UInt64", piece)));
+        format!("arrayConcat({})", pieces.join(", "))
     }
 
     /// ClickHouse compares a time with a bare integer as seconds.

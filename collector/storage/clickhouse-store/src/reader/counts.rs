@@ -11,7 +11,7 @@ use super::families::{GroupClasses, families};
 use super::records::Pages;
 use crate::client::Shards;
 use crate::condition::{Bound, NONE, Translator, all_of, any_of, fields_of, not};
-use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, PATTERNS_MAX, REQUESTS_PER_PARAMETER_MAX, SPANS_PER_SLOW_TRACE};
+use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, NUMBERS_PER_PARAMETER_MAX, PATTERNS_MAX, SPANS_PER_SLOW_TRACE};
 use crate::row_binary::RowReader;
 use crate::rows::{Row, batches_of};
 use crate::schema::read_columns;
@@ -116,7 +116,7 @@ fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
 fn selecting(newest: &Newest, parameters: &mut Parameters) -> Option<Vec<String>> {
     let lists = newest
         .iter()
-        .flat_map(|(collector, all)| all.chunks(REQUESTS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
+        .flat_map(|(collector, all)| all.chunks(NUMBERS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
     let conditions = Vec::from_iter(lists.map(|(collector, list)| {
         format!(
             "(collector = {} AND sequence IN {})",

@@ -4,11 +4,13 @@
 //! cluster ClickHouse Keeper. Without those, the rows stay on disk until they expire, and the log has the SQL that removes them.
 
 use super::View;
+use crate::client::Shards;
 use crate::commits::{Commit, CommittedRun, Run, Subject};
+use crate::error::ClickHouseError;
 use crate::insert::insert_copies;
-use crate::limits::DELETES_MAX;
+use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
 use crate::row_binary::RowWriter;
-use crate::statement::Parameters;
+use crate::statement::{Parameters, Statement};
 use basics::{ErrorClass, error_chain};
 use model::{CollectorId, Telemetry, TimeRange};
 use record_store::DeleteFailure;
@@ -51,7 +53,9 @@ impl View {
             return Err((ErrorClass::TooLarge, message));
         }
         let (Run(run), mut rows, mut commit) = (Run::random(), Vec::new(), Commit::default());
+        let mut listed = self.listed_ids().map_err(unwritten)?;
         for (collector, id) in ids {
+            listed += 1;
             rows.text(&self.tenant);
             rows.text(self.signal.name());
             rows.extend(run.to_le_bytes());
@@ -62,6 +66,14 @@ impl View {
         if rows.is_empty() {
             return Ok(());
         }
+        let listed_max = self.client().query_memory_bytes() / DELETED_ID_BYTES;
+        if listed > listed_max {
+            let message = format!(
+                "nothing was deleted: ClickHouse can hide {listed_max} records or series of a tenant; clear the list of finished \
+                 deletes as the guide to ClickHouse describes, or raise collector.clickhouse.query_memory"
+            );
+            return Err((ErrorClass::TooLarge, message));
+        }
         let delete = CommittedRun { collector: CollectorId(0), run, next_sequence, times, longest: 0, expires };
         commit.push(&self.tenant, Subject::Deleted(self.signal), delete);
         let hidden = self.wait(async {
@@ -69,13 +81,17 @@ impl View {
             insert_copies(self.client(), "deleted", (columns, ""), &rows).await?;
             commit.publish(self.client()).await
         });
-        if let Err(error) = hidden {
-            tracing::warn!(error = error_chain(&error), "a delete could not be written to ClickHouse");
-            let message = "the delete could not be written to ClickHouse, so it may not apply; check the server log and try again";
-            return Err((ErrorClass::Unavailable, message.to_owned()));
-        }
+        hidden.map_err(unwritten)?;
         self.rewrite(delete);
         Ok(())
+    }
+
+    fn listed_ids(&self) -> Result<u64, ClickHouseError> {
+        let (table, mut parameters) = (self.client().table("deleted"), Parameters::default());
+        let runs = parameters.long_list(self.deletes.iter().map(|delete| delete.run));
+        let statement =
+            Statement { sql: format!("SELECT count() FROM {table} WHERE run IN {runs} AND copy = 0"), parameters };
+        Ok(self.wait(self.client().look_up(&statement, Shards::All, |row| row.u64()))?.into_iter().sum())
     }
 
     fn rewrite(&self, CommittedRun { run, next_sequence, times, .. }: CommittedRun) {
@@ -102,4 +118,11 @@ impl View {
             );
         }
     }
+}
+
+fn unwritten(error: ClickHouseError) -> DeleteFailure {
+    tracing::warn!(error = error_chain(&error), "a delete could not be written to ClickHouse");
+    let message =
+        "the delete could not be written to ClickHouse, so it may not apply; check the server log and try again";
+    (ErrorClass::Unavailable, message.to_owned())
 }

@@ -4,7 +4,7 @@ use super::families::{has, key};
 use super::{ClickHouseStore, View};
 use crate::commits::CommittedRun;
 use crate::condition::{all_of, any_of};
-use crate::limits::{LOOKUP_BYTES_MAX, REMOTE_SPANS_MAX, REQUESTS_PER_PARAMETER_MAX};
+use crate::limits::{LOOKUP_BYTES_MAX, REMOTE_SPANS_MAX};
 use crate::rows::{Row, decoded_spans};
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
@@ -52,10 +52,8 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
     let is_within = any_of(lookup.starts.iter().map(|range| {
         format!("(time >= {} AND time < {})", parameters.time(range.start.0), parameters.time(range.end.0))
     }));
-    let lists = Vec::from_iter(lookup.keys.chunks(REQUESTS_PER_PARAMETER_MAX).map(|keys| {
-        parameters
-            .list("UInt64", keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)))
-    }));
+    let wanted = parameters
+        .long_list(lookup.keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)));
     let (own, is) = (key("span_id"), |kind: SpanKind| format!("kind = {}", kind.number()));
     let (is_candidate, keys) = match lookup.wanted {
         WantedSpans::Children => {
@@ -67,7 +65,7 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
         }
         WantedSpans::Producers => (is(SpanKind::Producer), format!("[{own}]")),
     };
-    let is_wanted = format!("arrayExists(one -> one IN arrayConcat({}), {keys})", lists.join(", "));
+    let is_wanted = format!("arrayExists(one -> one IN {wanted}, {keys})");
     let sql = format!(
         "SELECT {} FROM {} WHERE {} LIMIT {REMOTE_SPANS_MAX}",
         Vec::from_iter(read_columns(Signal::Spans).map(|(name, ..)| name)).join(", "),
