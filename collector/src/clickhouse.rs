@@ -11,7 +11,7 @@ use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
 use clickhouse_writer::{
     Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
-    has_written, is_moving, start_call_pairing,
+    apply_series_deletes, has_written, is_moving, start_call_pairing,
 };
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
@@ -98,6 +98,7 @@ impl InClickHouse {
             store,
             collector,
         };
+        tracing::info!(collector = presence.name, url = config.url, "storing in ClickHouse");
         sources.fleet.label_totals(&presence.name);
         sources.fleet.include_families(Box::new(descriptions.clone()));
         let others = Arc::new(Others(presence.clone()));
@@ -127,10 +128,11 @@ impl InClickHouse {
         records.into_iter().for_each(|writer| self.tasks.spawn("clickhouse writer", writer.run(self.shutdown.clone())));
         self.tasks.spawn("clickhouse writer", samples.run(self.shutdown.clone()));
         let (descriptions, sources) = (self.descriptions.clone(), self.sources.clone());
-        let (client, shutdown) = (self.presence.client.clone(), self.shutdown.clone());
-        self.tasks.spawn("clickhouse descriptions", async move {
+        let (presence, shutdown) = (self.presence.clone(), self.shutdown.clone());
+        self.tasks.spawn("clickhouse descriptions and deletes", async move {
             tokio::select! {
-                () = descriptions.run(&client, &sources) => {}
+                () = descriptions.run(&presence.client, &sources) => {}
+                () = apply_series_deletes(&presence, &sources.fleet) => {}
                 () = shutdown.requested() => {}
             }
         });

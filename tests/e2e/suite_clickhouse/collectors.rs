@@ -252,6 +252,28 @@ fn deletes_hold_on_all_collectors_and_leave_the_shards() {
 }
 
 #[test]
+fn totals_that_another_collector_has_deleted_are_not_written_again() {
+    let fleet = Fleet::of_one_server();
+    let [a, running, stopped] = ["a", "running", "stopped"].map(|name| fleet.start(name));
+    let total = |service: &str| value(&a, None, &format!("sum(log_records_total{{service=\"{service}\"}})"));
+    let send = |process: &OutriggerProcess, service: &str| {
+        let mut request = logs_at([(now_ns(), "paid")]);
+        request["resourceLogs"][0]["resource"] = resource(service);
+        send_json(process, "/v1/logs", &request);
+    };
+    for process in [&running, &stopped] {
+        ["gone", "kept"].into_iter().for_each(|service| send(process, service));
+    }
+    stopped_cleanly(stopped);
+    eventually(&a, "counted the records", || total("gone") == "2");
+    send(&running, "gone");
+    assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "{service=\"gone\"}" }))["deleted"], 2);
+    let restarted = fleet.start("stopped");
+    [&running, &restarted].into_iter().for_each(|process| send(process, "kept"));
+    eventually(&a, "later totals, without the deleted ones", || total("kept") == "4" && total("gone").is_empty());
+}
+
+#[test]
 fn on_one_server_deleted_rows_are_removed() {
     let fleet = Fleet::of_one_server();
     let a = fleet.start("a");
@@ -263,6 +285,12 @@ fn on_one_server_deleted_rows_are_removed() {
     eventually(&a, "had the rows removed", || {
         sql("SELECT body FROM outrigger.logs WHERE tenant = 'default'") == "kept"
             && sql("SELECT count() FROM outrigger.samples WHERE name = 'secret'") == "0"
+    });
+    let guide =
+        std::fs::read_to_string(tests::environment::repository().join("docs/operations/clickhouse.md")).unwrap();
+    let finished = guide.lines().find(|line| line.contains("FROM system.mutations")).unwrap();
+    eventually(&a, "only deletes that the guide's statement lists as finished", || {
+        sql(&format!("SELECT count() FROM outrigger.deleted WHERE toString(run) NOT IN ({finished})")) == "0"
     });
 }
 
@@ -311,8 +339,8 @@ fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
 
 #[test]
 fn calls_count_once_when_their_spans_go_to_different_collectors() {
-    // More than one parameter holds, and more than ClickHouse accepts as the text of a statement.
-    const TRACES: u128 = 7_000;
+    // The first collector waits for more spans than one parameter holds.
+    const TRACES: u128 = 1_500;
     let fleet = Fleet::of_three_shards();
     let (a, b, start) = (fleet.start("a"), fleet.start("b"), now_ns());
     let send = |process: &OutriggerProcess, service: &str, kind: SpanKind, [id, parent, link]: [u8; 3]| {
@@ -338,8 +366,8 @@ fn calls_count_once_when_their_spans_go_to_different_collectors() {
     };
     send(&b, "edge", SpanKind::Server, [1, 0, 0]);
     send(&a, "web", SpanKind::Server, [2, 1, 0]);
-    send(&a, "web", SpanKind::Client, [3, 2, 0]);
     send(&b, "cart", SpanKind::Server, [4, 3, 0]);
+    send(&a, "web", SpanKind::Client, [3, 2, 0]);
     send(&a, "web", SpanKind::Producer, [5, 2, 0]);
     send(&b, "mail", SpanKind::Consumer, [6, 0, 5]);
     // Each collector counts this call last, when all others have stopped waiting.

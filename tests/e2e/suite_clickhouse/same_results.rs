@@ -160,15 +160,16 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     [embedded, writer, reader].into_iter().for_each(stopped_cleanly);
 }
 
-/// Compares the place of the injected service, for six faults of three days. All 46 would take more than ten minutes.
+/// Compares the place of the injected service, for six faults of three days. A soak takes all 46, which need more than ten minutes.
 #[test]
 fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
     let fleet = super::Fleet::of_three_shards();
     let mut plan = fleet.plan("a");
     plan.collector_yaml += "  query: { timeout: 5m }\n";
     let start = (now().0 / 1_000_000_000 - 200).to_string();
+    let only = if tests::environment::is_soak() { "/" } else { "/13" };
     let [embedded, shards] = [ProcessPlan::in_dir(fleet.dir.path()), plan].map(|plan| {
-        let printed = crate::findings::replay_incidents(plan, &["--only", "/13", "--start", &start]);
+        let printed = crate::findings::replay_incidents(plan, &["--only", only, "--start", &start]);
         Vec::from_iter(printed.lines().filter(|line| line.contains(" place ")).map(str::to_owned))
     });
     assert_eq!(shards, embedded);

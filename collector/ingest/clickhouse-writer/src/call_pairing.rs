@@ -7,39 +7,56 @@ use crate::limits::{PAIRING_INTERVAL, PAIRING_TASKS, PAIRING_TIMEOUT};
 use crate::sample_writer::MetricSources;
 use basics::TenantId;
 use clickhouse_store::ClickHouseStore;
+use parking_lot::Mutex;
 use record_store::FetchWatch;
 use service::{Shutdown, Tasks};
+use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, timeout_at};
 
-/// Ends one lookup.
+/// When the next lookups of each tenant may begin. Any task takes any tenant, so a slow one holds up only one task.
+type Turns = Arc<Mutex<HashMap<TenantId, Instant>>>;
+
+/// Ends the lookups of a tenant.
 struct Deadline<'a>(Instant, &'a Shutdown);
 
 /// Starts the lookups, which run until `shutdown`.
 pub fn start_call_pairing(tasks: &Tasks, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
-    for number in 0..PAIRING_TASKS {
-        tasks.spawn("clickhouse call pairing", run(number, store.clone(), sources.clone(), shutdown.clone()));
+    let turns = Turns::default();
+    for _ in 0..PAIRING_TASKS {
+        tasks.spawn("clickhouse call pairing", run(turns.clone(), store.clone(), sources.clone(), shutdown.clone()));
     }
 }
 
-async fn run(number: u32, store: ClickHouseStore, sources: MetricSources, shutdown: Shutdown) {
+async fn run(turns: Turns, store: ClickHouseStore, sources: MetricSources, shutdown: Shutdown) {
     let mut next = Instant::now();
     while timeout_at(next, shutdown.requested()).await.is_err() {
         next = Instant::now() + PAIRING_INTERVAL;
         if sources.ingest.is_replaying() {
             continue;
         }
-        for (_, tenant) in sources.ingest.tenants().all().into_iter().filter(|(_, id)| id.0 % PAIRING_TASKS == number) {
+        for (_, tenant) in sources.ingest.tenants().all().into_iter().filter(|(_, id)| take_turn(&turns, *id)) {
             block_in_place(|| look_up(tenant, &store, &sources, &shutdown));
+            turns.lock().insert(tenant, next);
         }
     }
 }
 
+fn take_turn(turns: &Turns, tenant: TenantId) -> bool {
+    let (now, mut turns) = (Instant::now(), turns.lock());
+    let is_due = turns.get(&tenant).is_none_or(|due| *due <= now);
+    if is_due {
+        turns.insert(tenant, now + PAIRING_TIMEOUT);
+    }
+    is_due
+}
+
 fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
     let MetricSources { ingest, fleet, collector, .. } = sources;
+    let deadline = Deadline(Instant::now() + PAIRING_TIMEOUT, shutdown);
     for lookup in fleet.span_lookups(tenant, ingest.now()) {
-        let deadline = Deadline(Instant::now() + PAIRING_TIMEOUT, shutdown);
         store.find_remote_spans((tenant, *collector), &lookup, &deadline, &mut |spans| {
             if let Some(sides) = fleet.needed_sides(tenant, spans) {
                 ingest.append_remote_sides(tenant, sides);

@@ -18,6 +18,7 @@ mod mover;
 mod position_file;
 mod presence;
 mod sample_writer;
+mod series_deletes;
 mod writer;
 
 pub use attempts::WriterStats;
@@ -28,4 +29,5 @@ pub use mover::{MoveProgress, Mover, is_moving};
 pub use position_file::has_written;
 pub use presence::Presence;
 pub use sample_writer::{MetricSources, SampleWriter};
+pub use series_deletes::apply_series_deletes;
 pub use writer::{Writer, WriterResources};

@@ -28,7 +28,7 @@ pub(crate) const MOVE_STEP_RECORDS: u64 = 20_000_000;
 pub(crate) const MOVE_SLICE_RECORDS: usize = 2_048;
 /// How often the spans that waiting calls lack are looked up.
 pub(crate) const PAIRING_INTERVAL: Duration = Duration::from_secs(2);
-/// A lookup that takes longer is given up, and its tenant waits for the next round.
+/// The lookups of a tenant are given up when together they take longer.
 pub(crate) const PAIRING_TIMEOUT: Duration = Duration::from_secs(8);
 /// The lookups of this many tenants run at the same time.
 pub(crate) const PAIRING_TASKS: u32 = 4;

@@ -91,12 +91,12 @@ impl ClickHouseError {
             | ClickHouseError::Tls(_)
             | ClickHouseError::NoTable(_)
             | ClickHouseError::NoClusterTables(_)
-            | ClickHouseError::Replicas { .. }
             | ClickHouseError::OldServer(_)
             | ClickHouseError::SchemaVersion(_) => ErrorClass::Invalid,
             ClickHouseError::Credentials { .. } | ClickHouseError::Rights(_) => ErrorClass::Forbidden,
             ClickHouseError::Unreachable { .. }
             | ClickHouseError::OtherServer { .. }
+            | ClickHouseError::Replicas { .. }
             | ClickHouseError::Shard(_)
             | ClickHouseError::Refused(_) => ErrorClass::Unavailable,
             ClickHouseError::Malformed(_) => ErrorClass::Corrupt,

@@ -37,6 +37,6 @@ pub use descriptions::MetricDescription;
 pub use document::{Document, Documents};
 pub use error::ClickHouseError;
 pub use insert::{Insert, KnownStreams};
-pub use reader::ClickHouseStore;
+pub use reader::{ClickHouseStore, CommittedDelete};
 pub use sample_insert::{KnownSeries, SampleInsert};
 pub use schema::{Deployment, check_shards, is_identifier, prepare, schema};

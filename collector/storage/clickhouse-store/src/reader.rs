@@ -12,6 +12,8 @@ mod remote_spans;
 mod series;
 mod streams;
 
+pub use deletes::CommittedDelete;
+
 use crate::client::{Client, Rows, Shards};
 use crate::commits::{CommittedRun, Subject, read_runs};
 use crate::error::ClickHouseError;

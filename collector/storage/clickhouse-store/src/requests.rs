@@ -3,7 +3,8 @@
 //! A writer first claims its requests, and then reads the claims of the others. So of two writers with the same request, at least one sees
 //! the other, and waits for its commit. If both wait, the collector with the lower id goes first.
 //!
-//! Only a committed copy counts, so a request is never dropped for one that is not stored.
+//! Only a committed claim counts, so a request is never dropped unless a copy was stored. The claim of a dropped copy is committed too, so
+//! each retry extends the time in which further ones are recognised.
 //!
 //! Start at [`claim`].
 

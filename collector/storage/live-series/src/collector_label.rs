@@ -28,11 +28,16 @@ pub(crate) fn with_label(
     }
 }
 
+/// The labels of a total in the history.
+pub(crate) fn labelled(labels: &LabelSet, collector: &Arc<str>) -> LabelSet {
+    let renamed = |name: &Arc<str>| if **name == *LABEL { EXPORTED_LABEL.into() } else { name.clone() };
+    let sent = labels.iter().map(|(name, value)| (renamed(name), value.clone()));
+    LabelSet::new(sent.chain([(LABEL.into(), collector.clone())]).collect())
+}
+
 impl SeriesSink for LabellingSink<'_> {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
-        let renamed = |name: &Arc<str>| if **name == *LABEL { EXPORTED_LABEL.into() } else { name.clone() };
-        let sent = labels.iter().map(|(name, value)| (renamed(name), value.clone()));
-        self.sink.series(&LabelSet::new(sent.chain([(LABEL.into(), self.collector.clone())]).collect()))
+        self.sink.series(&labelled(labels, self.collector))
     }
 
     fn append_sample(&mut self, series: SeriesNumber, sample: Sample<'_>) -> bool {

@@ -229,7 +229,6 @@ impl LiveSeries {
     /// Counts the calls that the result of [`LiveSeries::needed_sides`] completes. Other bytes complete none. Call it within
     /// [`LiveSeries::advance`].
     pub fn count_remote(&self, arrival: Arrival, sides: &[u8], history: WithHistory<'_>) {
-        let sides = snapshot::read_remote(sides).unwrap_or_default();
         self.count_arrival(arrival, history, |table, history| table.count_remote(sides, arrival.received, history));
     }
 

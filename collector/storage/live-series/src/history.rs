@@ -119,8 +119,7 @@ impl Recorded {
         sink: &mut dyn SeriesSink,
     ) {
         self.make_whole(sample.time_ms, sink);
-        let labels = || named.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 });
-        append(&mut self.numbers[0], &labels, sample, sink);
+        append(&mut self.numbers[0], &|| named.whole_labels(), sample, sink);
     }
 
     /// Ends the series of any other form.
@@ -296,6 +295,11 @@ struct Sample<'a> {
 }
 
 impl SeriesName<'_> {
+    /// The labels of a value that is one series in the history.
+    pub(crate) fn whole_labels(&self) -> LabelSet {
+        self.labels_of(&Sample { suffix: "", own_label: None, value: 0.0 })
+    }
+
     fn labels_of(&self, sample: &Sample<'_>) -> LabelSet {
         let text = |text: &str| Arc::from(text);
         let mut labels = vec![(text(NAME_LABEL), text(&format!("{}{}", self.family, sample.suffix)))];

@@ -115,6 +115,9 @@ pub const LOOKUP_MARGIN: Duration = Duration::from_secs(30);
 /// Most separate ranges of time in one such lookup. Older ones are left out.
 pub const LOOKUP_RANGES_MAX: usize = 32;
 
+/// Most time that they cover together.
+pub const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3_600);
+
 /// A proxy's call that has its callee is looked up again from this age on, to find its retries.
 pub const RETRIES_LOOKUP_AFTER: Duration = Duration::from_secs(10);
 

@@ -3,8 +3,9 @@
 //! Exemplars are left out, and so are the totals that scrapers see of counted series: both start afresh with the process.
 
 mod calls;
+mod remote_sides;
 
-pub(crate) use calls::{read_remote, write_remote};
+pub(crate) use remote_sides::{read_remote, write_remote};
 
 use crate::counted::Tally;
 use crate::history::Recorded;
@@ -362,7 +363,7 @@ impl<'a> SnapshotReader<'a> {
 
 /// For fuzzers: reads any bytes as a snapshot.
 pub fn fuzz_snapshot(bytes: &[u8]) {
-    read_remote(bytes);
+    read_remote(bytes, &mut |id, proxy, _| crate::calls::Service::new(id, "".into(), proxy, 0).into());
     if let Ok(content) = read(bytes, 7, 1_000) {
         let tables = content.tables.iter().map(|(tenant, table)| (*tenant, table));
         let again = write(content.position, tables);

@@ -3,20 +3,65 @@
 //! The list needs only an insert, so a delete is atomic and works on any cluster. The rewrite needs the right to alter tables, and in a
 //! cluster ClickHouse Keeper. Without those, the rows stay on disk until they expire, and the log has the SQL that removes them.
 
-use super::View;
+use super::{ClickHouseStore, View};
 use crate::client::Shards;
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
 use crate::insert::insert_copies;
 use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
 use crate::row_binary::RowWriter;
+use crate::sample_insert::id_of;
 use crate::statement::{Parameters, Statement};
-use basics::{ErrorClass, error_chain};
-use model::{CollectorId, Telemetry, TimeRange};
+use basics::{ErrorClass, TenantId, error_chain};
+use model::{CollectorId, LabelSet, Telemetry, TimeRange};
 use record_store::DeleteFailure;
+use std::collections::HashSet;
+use std::ops::Range;
 
 /// The list is the same on all replicas. The statement returns when it is queued.
 const REWRITE_SETTINGS: &str = "allow_nondeterministic_mutations=1&mutations_sync=0&distributed_ddl_task_timeout=0";
+
+/// A committed delete of series.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct CommittedDelete {
+    /// The tenant of the series.
+    pub tenant: TenantId,
+    /// The times of the deleted samples.
+    pub range_ms: Range<i64>,
+    /// It hides the samples that were written before about this time.
+    pub written_before_ms: i64,
+    run: u64,
+}
+
+impl ClickHouseStore {
+    /// The deletes of series among the commits that were last read.
+    pub fn series_deletes(&self) -> Vec<CommittedDelete> {
+        let committed = self.0.committed.read();
+        let of_tenants =
+            committed.runs.iter().filter(|((_, subject), _)| *subject == Subject::Deleted(Telemetry::Metrics));
+        let deletes = of_tenants.flat_map(|((tenant, _), (_, runs))| {
+            runs.iter().map(|one| CommittedDelete {
+                tenant: *tenant,
+                range_ms: one.times.start.0..one.times.end.0,
+                written_before_ms: one.next_sequence.cast_signed(),
+                run: one.run,
+            })
+        });
+        deletes.collect()
+    }
+
+    /// Fetches the list of a delete, and returns a test of whether a series is in it.
+    pub async fn deleted_series(
+        &self,
+        delete: &CommittedDelete,
+    ) -> Result<impl Fn(&LabelSet) -> bool, ClickHouseError> {
+        let (client, mut parameters) = (&self.0.client, Parameters::default());
+        let (table, run) = (client.table("deleted"), parameters.number("UInt64", delete.run));
+        let statement = Statement { sql: format!("SELECT id FROM {table} WHERE run = {run} AND copy = 0"), parameters };
+        let ids: HashSet<u64> = client.look_up(&statement, Shards::All, |row| row.u64()).await?.into_iter().collect();
+        Ok(move |labels: &LabelSet| ids.contains(&id_of(labels)))
+    }
+}
 
 impl View {
     /// The condition that leaves out the deleted rows of a range; `None` if it has none.

@@ -146,7 +146,9 @@ impl ExternalSeries for Series {
     }
 
     fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), DeleteFailure> {
-        let Some((runs, range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
+        let Some((runs, mut range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
+        // The other collectors end the totals that last grew within this range, which may be after their last sample.
+        range.end.0 = range.end.0.max(last_ms.min(self.0.now.0 / 1_000_000).saturating_add(1));
         let next_sequence = runs.iter().map(|run| run.next_sequence).max().unwrap_or(0);
         self.0.delete(series.iter().map(|labels| (CollectorId(0), id_of(labels))), range, next_sequence)
     }

@@ -6,7 +6,7 @@
 //! Start at [`Calls::lookups`], then at [`Calls::add_remote`].
 
 use super::{Calls, Outcome, Side, SpanKey, key_of};
-use crate::limits::{LOOKUP_MARGIN, LOOKUP_RANGES_MAX, MESSAGE_WAIT, RETRIES_LOOKUP_AFTER};
+use crate::limits::{LOOKUP_MARGIN, LOOKUP_RANGES_MAX, LOOKUP_TIME_MAX, MESSAGE_WAIT, RETRIES_LOOKUP_AFTER};
 use basics::Timestamp;
 use model::TimeRange;
 use std::time::Duration;
@@ -154,5 +154,11 @@ impl SpanLookup {
             overlaps
         });
         self.starts.drain(..self.starts.len().saturating_sub(LOOKUP_RANGES_MAX));
+        let mut left = LOOKUP_TIME_MAX;
+        for range in self.starts.iter_mut().rev() {
+            range.start = range.start.max(range.end.saturating_sub(left));
+            left = left.saturating_sub(range.end.since(range.start));
+        }
+        self.starts.retain(|range| !range.is_empty());
     }
 }

@@ -3,33 +3,70 @@
 //! A classic histogram or a summary is one value, so it is removed whole when a selector matches one of its names.
 
 use super::LiveSeries;
+use crate::collector_label::labelled;
 use crate::counted::Tally;
-use crate::history::{Recorded, millis};
+use crate::history::{Recorded, SeriesName, millis};
 use crate::labels::{pairs, unescaped};
 use crate::series::{Series, SeriesValue};
 use crate::table::Table;
 use basics::{TenantId, Timestamp};
-use model::{LabelMatcher, NAME_LABEL, SeriesSelection};
+use model::{LabelMatcher, LabelSet, NAME_LABEL, SeriesSelection};
+use std::collections::BTreeSet;
+use std::ops::Range;
 
 impl LiveSeries {
     /// Removes the values that match and whose time is in the range. A sender's next point begins its series again.
     pub fn forget(&self, tenant: TenantId, selection: &SeriesSelection, now: Timestamp) {
         self.change(&self.table(tenant), |table| {
-            table.forget_series(selection);
+            table.forget_series(&mut |named, series| {
+                let fits = |suffix: &&str| {
+                    matches(selection, &format!("{}{suffix}", named.family), [named.source, named.labels])
+                };
+                is_in_range(selection, time_of(series)) && suffixes(&series.value).iter().any(fits)
+            });
             table.forget_descriptions(selection);
             // During a scrape the values stay ended, and a later sweep removes them.
             table.sweep(now);
         });
     }
+
+    /// Ends deleted series that [`LiveSeries::record_own`] would write again, if their last data came within `range_ms`. It is for
+    /// a delete at another collector, and can be repeated. Returns their labels in the history.
+    pub fn forget_own(
+        &self,
+        tenant: TenantId,
+        range_ms: &Range<i64>,
+        is_deleted: &dyn Fn(&LabelSet) -> bool,
+        now: Timestamp,
+    ) -> BTreeSet<LabelSet> {
+        let mut ended = BTreeSet::new();
+        let Some(collector) = self.collector.get() else { return ended };
+        let mut ends = |labels: LabelSet| is_deleted(&labels) && ended.insert(labels);
+        self.change(&self.table(tenant), |table| {
+            table.forget_series(&mut |named, series| {
+                series.tally.is_some()
+                    && range_ms.contains(&millis(series.seen))
+                    && ends(labelled(&named.whole_labels(), collector))
+            });
+            for (_, source) in table.sources.iter_mut().filter(|(_, source)| range_ms.contains(&millis(source.seen))) {
+                if ends(
+                    SeriesName { family: "target_info", source: &source.labels, labels: &source.info }.whole_labels(),
+                ) {
+                    (source.seen, source.is_recorded) = (Timestamp::MIN, false);
+                }
+            }
+            table.sweep(now);
+        });
+        ended
+    }
 }
 
 impl Table {
-    fn forget_series(&mut self, selection: &SeriesSelection) {
+    fn forget_series(&mut self, is_deleted: &mut dyn FnMut(SeriesName<'_>, &Series) -> bool) {
         for (_, series) in self.series.iter_mut() {
             let Some(family) = self.families.get(series.family) else { continue };
-            let labels = [self.sources.get(series.source).map_or("", |source| &source.labels), &series.labels];
-            let fits = |suffix: &&str| matches(selection, &format!("{}{suffix}", family.name), labels);
-            if is_in_range(selection, time_of(series)) && suffixes(&series.value).iter().any(fits) {
+            let source = self.sources.get(series.source).map_or("", |source| &source.labels);
+            if is_deleted(SeriesName { family: &family.name, source, labels: &series.labels }, series) {
                 let before = series.bytes();
                 (series.value, series.recorded) = (SeriesValue::Ended, Recorded::default());
                 series.tally.iter_mut().for_each(|tally| **tally = Tally::default());

@@ -1,17 +1,14 @@
-//! Serialises the sides of calls that wait for the other, so that a restart loses no call between two services. The sides of other
-//! collectors have nearly the same form in the write-ahead log.
+//! Serialises the sides of calls that wait for the other, so that a restart loses no call between two services.
 
 use super::{SnapshotReader, SnapshotWriter};
-use crate::calls::{Calls, ProxiedRequest, RemoteRole, RemoteSide, Role, Service, Side, SpanKey};
+use crate::calls::{Calls, ProxiedRequest, Role, Service, Side};
 use crate::counted::Timing;
 use basics::Timestamp;
 use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId};
 use std::sync::Arc;
 
 const ROLES: [Role; 3] = [Role::Call, Role::Callee, Role::Consumer];
-const REMOTE_ROLES: [RemoteRole; 5] =
-    [RemoteRole::Callee, RemoteRole::Attempt, RemoteRole::Consumer, RemoteRole::Request, RemoteRole::Producer];
-const PROXIES: [Option<ProxyRole>; 4] =
+pub(super) const PROXIES: [Option<ProxyRole>; 4] =
     [None, Some(ProxyRole::Inbound), Some(ProxyRole::Outbound), Some(ProxyRole::Gateway)];
 const PEERS: [Option<PeerKind>; 5] =
     [None, Some(PeerKind::Database), Some(PeerKind::Cache), Some(PeerKind::Queue), Some(PeerKind::External)];
@@ -19,79 +16,48 @@ const PEERS: [Option<PeerKind>; 5] =
 pub(super) fn write(out: &mut SnapshotWriter, calls: &Calls) {
     out.count(calls.waiting_sides().count());
     for (role, key, side) in calls.waiting_sides() {
-        write_side(out, code(&ROLES, &role), key, side);
+        let Side { service, is_message, span, is_error, weight, timing: _, peer, request } = side;
+        let peer_kind = peer.as_ref().map(|peer| peer.kind);
+        out.0.extend([code(&ROLES, &role), code(&PROXIES, &service.proxy), code(&PEERS, &peer_kind)]);
+        out.0.extend([*is_message, *is_error, request.is_some()].map(u8::from));
+        out.0.push(request.as_ref().map_or(0, |request| request.status));
+        [key.0, key.1, span.time_unix_nano, span.value.to_bits(), weight.to_bits()]
+            .into_iter()
+            .for_each(|bits| out.u64(bits));
+        let ServiceId { name, namespace, k8s_namespace } = &service.id;
+        let (peer, request) =
+            (peer.as_ref().map_or("", |peer| &peer.name), request.as_ref().map_or("", |request| &request.name));
+        [&**name, namespace, k8s_namespace, &service.label, peer, request].into_iter().for_each(|text| out.text(text));
     }
 }
 
 /// The sides count at their own time, and wait from `now` on.
 pub(super) fn read(rest: &mut SnapshotReader<'_>, calls: &mut Calls, seed: u64, now: Timestamp) -> Option<()> {
     for _ in 0..rest.u32()? {
-        let (role, key, mut side) = read_side(rest, seed)?;
-        let end = Timestamp::from_unsigned_nanos(side.span.time_unix_nano).filter(|end| end.0 != 0).unwrap_or(now);
-        side.timing = Timing::late(end.min(now), false);
+        let [role, proxy, peer_kind, is_message, is_error, has_request, status] = rest.take()?;
+        let key = (rest.u64()?, rest.u64()?);
+        let span =
+            PointExemplar { time_unix_nano: rest.u64()?, value: rest.double()?, trace_id: [0; 16], span_id: [0; 8] };
+        let weight = rest.double()?;
+        let id = ServiceId { name: rest.text()?, namespace: rest.text()?, k8s_namespace: rest.text()? };
+        let service = Service::new(id, rest.text()?.into(), *PROXIES.get(usize::from(proxy))?, seed);
+        let (peer, request) = (rest.text()?, rest.text()?);
+        let end = Timestamp::from_unsigned_nanos(span.time_unix_nano).filter(|end| end.0 != 0).unwrap_or(now);
+        let side = Side {
+            service: Arc::new(service),
+            is_message: is_message != 0,
+            span,
+            is_error: is_error != 0,
+            weight,
+            timing: Timing::late(end.min(now), false),
+            peer: PEERS.get(usize::from(peer_kind))?.map(|kind| Peer { kind, name: peer }),
+            request: (has_request != 0).then(|| Box::new(ProxiedRequest { name: request, status })),
+        };
         calls.restore(*ROLES.get(usize::from(role))?, key, side, now);
     }
     Some(())
 }
 
-/// Drawn in docs/formats/ingest-entry.md.
-pub(crate) fn write_remote(sides: &[RemoteSide]) -> Vec<u8> {
-    let mut out = SnapshotWriter(Vec::new());
-    out.count(sides.len());
-    for RemoteSide { role, key, side } in sides {
-        write_side(&mut out, code(&REMOTE_ROLES, role), *key, side);
-        out.0.extend(side.span.trace_id.iter().chain(&side.span.span_id));
-        out.text(&side.service.environment);
-    }
-    out.0
-}
-
-/// The hashes of the services are not set.
-pub(crate) fn read_remote(bytes: &[u8]) -> Option<Vec<RemoteSide>> {
-    SnapshotReader(bytes).list(|rest| {
-        let (role, key, mut side) = read_side(rest, 0)?;
-        (side.span.trace_id, side.span.span_id) = (rest.take()?, rest.take()?);
-        Arc::get_mut(&mut side.service)?.environment = rest.text()?.into();
-        Some(RemoteSide { role: *REMOTE_ROLES.get(usize::from(role))?, key, side })
-    })
-}
-
-fn write_side(out: &mut SnapshotWriter, role: u8, key: SpanKey, side: &Side) {
-    let Side { service, is_message, span, is_error, weight, timing: _, peer, request } = side;
-    let peer_kind = peer.as_ref().map(|peer| peer.kind);
-    out.0.extend([role, code(&PROXIES, &service.proxy), code(&PEERS, &peer_kind)]);
-    out.0.extend([*is_message, *is_error, request.is_some()].map(u8::from));
-    out.0.push(request.as_ref().map_or(0, |request| request.status));
-    [key.0, key.1, span.time_unix_nano, span.value.to_bits(), weight.to_bits()]
-        .into_iter()
-        .for_each(|bits| out.u64(bits));
-    let ServiceId { name, namespace, k8s_namespace } = &service.id;
-    let (peer, request) =
-        (peer.as_ref().map_or("", |peer| &peer.name), request.as_ref().map_or("", |request| &request.name));
-    [&**name, namespace, k8s_namespace, &service.label, peer, request].into_iter().for_each(|text| out.text(text));
-}
-
-fn read_side(rest: &mut SnapshotReader<'_>, seed: u64) -> Option<(u8, SpanKey, Side)> {
-    let [role, proxy, peer_kind, is_message, is_error, has_request, status] = rest.take()?;
-    let key = (rest.u64()?, rest.u64()?);
-    let span = PointExemplar { time_unix_nano: rest.u64()?, value: rest.double()?, trace_id: [0; 16], span_id: [0; 8] };
-    let weight = rest.double()?;
-    let id = ServiceId { name: rest.text()?, namespace: rest.text()?, k8s_namespace: rest.text()? };
-    let service = Service::new(id, rest.text()?.into(), *PROXIES.get(usize::from(proxy))?, seed);
-    let (peer, request) = (rest.text()?, rest.text()?);
-    let side = Side {
-        service: Arc::new(service),
-        is_message: is_message != 0,
-        span,
-        is_error: is_error != 0,
-        weight,
-        timing: Timing::Live,
-        peer: PEERS.get(usize::from(peer_kind))?.map(|kind| Peer { kind, name: peer }),
-        request: (has_request != 0).then(|| Box::new(ProxiedRequest { name: request, status })),
-    };
-    Some((role, key, side))
-}
-
-fn code<T: PartialEq>(all: &[T], one: &T) -> u8 {
+pub(super) fn code<T: PartialEq>(all: &[T], one: &T) -> u8 {
     (0..).zip(all).find(|(_, other)| *other == one).map_or(0, |(code, _)| code)
 }

@@ -3,14 +3,15 @@
 //! The two steps are apart so that the sides can pass through the write-ahead log. A replay then reaches the same totals.
 
 use super::{CountedSpan, SpanReader, id_of};
-use crate::calls::{RemoteRole, RemoteSide, Service, SpanKey};
+use crate::calls::{RemoteRole, RemoteSide, SpanKey};
 use crate::counted::{Timing, WithHistory};
+use crate::snapshot::read_remote;
 use crate::table::Table;
 use basics::Timestamp;
-use model::{DecodedRecords, Environment, SpanKind, Stream};
+use model::{DecodedRecords, SpanKind, Stream};
 
 impl Table {
-    /// The sides among the spans of other collectors that waiting calls need.
+    /// The sides among the spans of other collectors that waiting calls need, by service.
     pub(crate) fn needed_sides(&self, batch: &DecodedRecords) -> Vec<RemoteSide> {
         let service_of = |stream: &Stream| self.service(id_of(stream), stream.proxy(), stream.environment());
         let services = Vec::from_iter(batch.streams.iter().map(service_of));
@@ -21,17 +22,17 @@ impl Table {
             let sides = roles.filter_map(|(role, key)| Some(RemoteSide { role, key: key?, side: span.side() }));
             needed.extend(sides.filter(|side| self.counted.calls.needs(side)));
         }
+        needed.sort_by_key(|remote| (remote.side.service.hash, remote.side.service.proxy.map(|role| role as u8)));
         needed
     }
 
-    /// Counts the calls that remote sides complete.
-    pub(crate) fn count_remote(&mut self, sides: Vec<RemoteSide>, received: Timestamp, history: WithHistory<'_>) {
-        for mut remote in sides {
-            let Service { id, proxy, environment, .. } = &*remote.side.service;
-            // Its label may change when the service becomes known.
-            self.counted.learn(id, *proxy);
-            let environment = if environment.is_empty() { Environment::NONE } else { environment };
-            remote.side.service = self.service(id.clone(), *proxy, environment);
+    /// Counts the calls that encoded remote sides complete.
+    pub(crate) fn count_remote(&mut self, sides: &[u8], received: Timestamp, history: WithHistory<'_>) {
+        let sides = read_remote(sides, &mut |id, proxy, environment| {
+            self.counted.learn(&id, proxy);
+            self.service(id, proxy, environment)
+        });
+        for remote in sides.unwrap_or_default() {
             for outcome in self.counted.calls.add_remote(remote, received) {
                 self.count_outcome(outcome, received);
             }

@@ -156,7 +156,7 @@ fn nothing_deleted(reason: CutShort) -> ApiError {
         CutShort::Memory => "query memory is exhausted; try again, or delete shorter ranges",
         CutShort::Deadline => "the search timed out; delete shorter ranges",
     };
-    let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
+    let message = format!("nothing was deleted: {why} (or use --in-steps or partial=true to delete what is found)");
     ApiError::new(ErrorClass::Overloaded, message)
 }
 
@@ -171,14 +171,14 @@ impl Deletion {
         }
         if let Some(why) = lacks.text() {
             let message = format!(
-                "nothing was deleted: {why}; try again when it is back (or set partial=true to delete what is found)"
+                "nothing was deleted: {why}; try again when it is back (or use --in-steps or partial=true to delete what is found)"
             );
             return Err(ApiError::new(ErrorClass::Unavailable, message));
         }
         if response.has_more {
             let message = format!(
                 "nothing was deleted: more than {} records match, which is the limit of one delete; delete shorter \
-                 ranges (start, end), or set partial=true and repeat while the response has has_more",
+                 ranges (start, end), or use --in-steps, or set partial=true and repeat while the response has has_more",
                 record_store::DELETE_RECORDS_MAX
             );
             return Err(ApiError::new(ErrorClass::TooLarge, message));

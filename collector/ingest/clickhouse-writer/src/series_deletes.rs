@@ -1,0 +1,50 @@
+//! Applies the deletes of all collectors to the totals in this one's memory, which it would otherwise write again every 15 seconds.
+
+use crate::limits::REFRESH_INTERVAL;
+use crate::presence::Presence;
+use clickhouse_store::{ClickHouseError, CommittedDelete};
+use live_series::LiveSeries;
+use live_series::limits::FORGET_AFTER;
+use metric_store::ExternalSeriesStore;
+use std::collections::HashSet;
+use tokio::task::block_in_place;
+
+/// A sample is written within this time, or its collector is overdue and no delete is accepted.
+const WRITTEN_WITHIN_MS: i64 = 10_000;
+
+/// Runs until it is dropped. A replay restores deleted totals, so each start applies the recent deletes again.
+pub async fn apply_series_deletes(presence: &Presence, fleet: &LiveSeries) {
+    let mut applied = HashSet::new();
+    loop {
+        tokio::time::sleep(REFRESH_INTERVAL).await;
+        let oldest_ms = presence.ingest.now().saturating_sub(2 * FORGET_AFTER).0 / 1_000_000;
+        let is_recent = |delete: &CommittedDelete| delete.range_ms.end > oldest_ms;
+        applied.retain(is_recent);
+        for delete in presence.store.series_deletes().into_iter().filter(is_recent) {
+            if !presence.ingest.is_replaying()
+                && !applied.contains(&delete)
+                && apply(&delete, presence, fleet).await.is_ok()
+            {
+                applied.insert(delete);
+            }
+        }
+    }
+}
+
+async fn apply(delete: &CommittedDelete, presence: &Presence, fleet: &LiveSeries) -> Result<(), ClickHouseError> {
+    let (is_deleted, tenant) = (presence.store.deleted_series(delete).await?, delete.tenant);
+    let ended = block_in_place(|| fleet.forget_own(tenant, &delete.range_ms, &is_deleted, presence.ingest.now()));
+    if ended.is_empty() {
+        return Ok(());
+    }
+    // They may have been written once more since the delete. The time of a total can be two milliseconds ahead.
+    let since_delete = (
+        delete.range_ms.start.max(delete.written_before_ms - WRITTEN_WITHIN_MS),
+        presence.ingest.now().0 / 1_000_000 + 2,
+    );
+    presence.catch_up().await;
+    if let Err((_, error)) = block_in_place(|| presence.store.series(tenant).delete(&ended, since_delete)) {
+        tracing::warn!(%tenant, error, "deleted series may still have their last sample; repeat the delete");
+    }
+    Ok(())
+}
