@@ -53,7 +53,7 @@ pub(crate) async fn claim(
     store(client, run, requests.iter().copied()).await?;
     let (deadline, mut announced) = (Instant::now() + CLAIM_WAIT, HashSet::new());
     loop {
-        let copies = other_copies(client, own, requests, window).await?;
+        let copies = other_copies(client, (own, run), requests, window).await?;
         let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
             copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
         });
@@ -86,7 +86,7 @@ async fn store(
 /// The copies that other collectors received within `window`, each by its hash and the time of its arrival.
 async fn other_copies(
     client: &Client,
-    own: CollectorId,
+    (own, own_run): (CollectorId, Run),
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
@@ -108,10 +108,9 @@ async fn other_copies(
         copies.extend(client.look_up(&Statement { sql, parameters }, Shards::All, copy).await?);
     }
     let received: HashMap<u128, Timestamp> = requests.iter().map(|request| (request.hash, request.received)).collect();
-    // The rows with the very same time are this collector's, perhaps from an earlier run.
-    copies.retain(|(copy, _)| {
+    copies.retain(|(copy, run)| {
         let apart = received.get(&copy.hash).map(|time| Duration::from_nanos(time.0.abs_diff(copy.received.0)));
-        apart.is_some_and(|apart| !apart.is_zero() && apart <= window)
+        *run != own_run.0 && apart.is_some_and(|apart| apart <= window)
     });
     let mut states = HashMap::new();
     if copies.is_empty() {
@@ -127,6 +126,8 @@ async fn other_copies(
             _ if copy.sequence == WAITING && run >= own.0.into() => CopyState::Yielded,
             Some((collector, _)) if *collector == own => continue,
             Some((_, next)) if copy.sequence < *next => CopyState::Committed,
+            // It is from a failed run of this collector. A committed one may be from the original of a restored data directory.
+            _ if received[&copy.hash] == copy.received => continue,
             Some(_) | None => CopyState::Claimed,
         };
         let known = states.entry((copy.hash, copy.received)).or_insert(state);
