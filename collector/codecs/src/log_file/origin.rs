@@ -1,25 +1,7 @@
 //! What the path of a file says about its records.
 
-use crate::pod_name;
 use crate::translation::Attributes;
-
-/// Names of files that say less than the name of their folder, as in `nginx/access.log`.
-const GENERAL_NAMES: [&str; 12] = [
-    "access",
-    "error",
-    "errors",
-    "app",
-    "application",
-    "out",
-    "output",
-    "stdout",
-    "stderr",
-    "current",
-    "server",
-    "production",
-];
-/// Folders that say nothing.
-const GENERAL_FOLDERS: [&str; 6] = ["log", "logs", "var", "tmp", "root", ""];
+use crate::{pod_name, service_name};
 
 /// The resource of a file's records.
 #[derive(Debug, Clone, Default)]
@@ -34,8 +16,11 @@ pub struct Origin {
 impl Origin {
     /// The origin of the file at an absolute `path`, or of a pipe if the path is empty. `service` is the user's choice.
     pub fn new(path: &str, service: Option<&str>, attributes: Vec<(String, String)>) -> Origin {
-        let mut origin =
-            Origin { service: service.map(str::to_owned), file_service: service_in(path).to_owned(), attributes };
+        let mut origin = Origin {
+            service: service.map(str::to_owned),
+            file_service: service_name::from_path(path).to_owned(),
+            attributes,
+        };
         let mut add = |key: &str, value: &str| origin.attributes.push((key.to_owned(), value.to_owned()));
         add("log.file.path", path);
         if let Some((namespace, pod, container)) = pod_in(path) {
@@ -58,20 +43,6 @@ impl Origin {
 
     pub(super) fn describe(&self, resource: &mut Attributes<'_, '_>) {
         self.attributes.iter().for_each(|(key, value)| resource.text(key, value));
-    }
-}
-
-/// `shop` for `shop.log`, `shop-2026-12-29.log.gz` and `shop/error.log.1`.
-fn service_in(path: &str) -> &str {
-    let mut names = path.rsplit('/');
-    let stem = names.next().and_then(|file| file.split('.').next()).unwrap_or("");
-    let undated = stem.trim_end_matches(|last: char| last.is_ascii_digit() || matches!(last, '-' | '_'));
-    let name = if stem.len() - undated.len() >= "-20261229".len() { undated } else { stem };
-    let folder = || names.take(2).find(|folder| !GENERAL_FOLDERS.contains(folder) && !folder.starts_with('.'));
-    match name {
-        "" => "stdin",
-        _ if GENERAL_NAMES.contains(&name) => folder().unwrap_or(name),
-        _ => name,
     }
 }
 

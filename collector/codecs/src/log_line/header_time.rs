@@ -86,12 +86,12 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     let mut rest = after.get(6..)?;
     let fraction = rest.strip_prefix(['.', ',']).map_or("", leading_digits);
     rest = rest.get(fraction.len() + usize::from(!fraction.is_empty())..)?;
-    let half = [(" AM", 0), (" PM", 12)].into_iter().find_map(|(name, hours)| Some((rest.strip_prefix(name)?, hours)));
+    let half = if hour <= 12 { half_of_day(rest) } else { None };
     let hour = half.map_or(hour, |(_, hours)| hour % 12 + hours);
     rest = half.map_or(rest, |(rest, _)| rest);
     let (zone, mut rest) = zone_in(rest).map_or((None, rest), |(zone, rest)| (Some(zone), rest));
 
-    let (start, year, month, day) = date_in(date_end.strip_suffix('T').unwrap_or(date_end), half.is_some())?;
+    let (start, year, month, day) = date_in(date_end.strip_suffix('T').unwrap_or(date_end), half.is_some(), now)?;
     is_header(line.get(..start)?).then_some(())?;
     // Apache and `date` write the year last, after a weekday.
     let has_weekday = WEEKDAYS.iter().any(|name| line.get(..start).is_some_and(|text| text.trim_end().ends_with(name)));
@@ -114,8 +114,31 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     Some(HeaderTime { shown, zone, bytes: (start, line.len() - rest.len()) })
 }
 
-/// Reads the date that a text ends with: its offset, year, month and day.
-fn date_in(text: &str, is_american: bool) -> Option<(usize, Option<i32>, u32, u32)> {
+/// Reads ` AM` or ` pm`, but not ` AMQP`. Returns the text after it, and the hours that it adds.
+fn half_of_day(text: &str) -> Option<(&str, u32)> {
+    // Java and Node.js write a narrow no-break space.
+    let (name, rest) = text.strip_prefix([' ', '\u{202f}'])?.split_at_checked(2)?;
+    if rest.starts_with(char::is_alphanumeric) {
+        return None;
+    }
+    match name {
+        "AM" | "am" => Some((rest, 0)),
+        "PM" | "pm" => Some((rest, 12)),
+        _ => None,
+    }
+}
+
+/// The month and the day in `03/01/2026`. The month comes first, unless only the other order gives a date, or gives today's.
+fn month_and_day(year: i32, first: u32, second: u32, now: Timestamp) -> (u32, u32) {
+    let today = DateTime::from_timestamp_nanos(now.0).date_naive();
+    let is_today =
+        NaiveDate::from_ymd_opt(year, second, first).is_some_and(|date| (date - today).num_days().abs() <= 1);
+    if first > 12 || is_today { (second, first) } else { (first, second) }
+}
+
+/// Reads the date that a text ends with: its offset, year, month and day. A date of numbers with the year last is ambiguous, and
+/// counts only before a time with AM or PM.
+fn date_in(text: &str, has_half_of_day: bool, now: Timestamp) -> Option<(usize, Option<i32>, u32, u32)> {
     let mut words = text.rsplit(['-', '/', '.', ' ', ',', ':', '[', '\t', '"', '<']).filter(|word| !word.is_empty());
     let (last, second, third) = (words.next()?, words.next().unwrap_or(""), words.next().unwrap_or(""));
     let offset = |word: &str| word.as_ptr().addr() - text.as_ptr().addr();
@@ -130,7 +153,11 @@ fn date_in(text: &str, is_american: bool) -> Option<(usize, Option<i32>, u32, u3
         let (year, month, day) = match (year(third), year(last)) {
             (Some(year), _) => (year, small(second).or_else(|| named(second))?, small(last)?),
             (None, Some(year)) if named(second).is_some() => (year, named(second)?, small(third)?),
-            (None, Some(year)) => (year, named(third).or(small(third).filter(|_| is_american))?, small(second)?),
+            (None, Some(year)) if has_half_of_day && named(third).is_none() => {
+                let (month, day) = month_and_day(year, small(third)?, small(second)?, now);
+                (year, month, day)
+            }
+            (None, Some(year)) => (year, named(third)?, small(second)?),
             (None, None) => return None,
         };
         Some((offset(third), Some(year), month, day))
@@ -138,10 +165,16 @@ fn date_in(text: &str, is_american: bool) -> Option<(usize, Option<i32>, u32, u3
     with_year().or_else(|| named(second).zip(small(last)).map(|(month, day)| (offset(second), None, month, day)))
 }
 
-/// Reads `Z`, `+09:00`, ` +0900` or ` UTC`, and returns the text after it.
+/// Reads `Z`, `+09:00`, ` +0900`, ` UTC` or ` GMT+9`, and returns the text after it.
 fn zone_in(text: &str) -> Option<(Zone, &str)> {
-    if let Some(rest) = ["Z", " UTC", " GMT"].iter().find_map(|name| text.strip_prefix(name)) {
+    if let Some(rest) = text.strip_prefix('Z') {
         return Some((Zone::Utc, rest));
+    }
+    if let Some(rest) = text.strip_prefix(" UTC").or_else(|| text.strip_prefix(" GMT")) {
+        let Some(digits) = rest.strip_prefix(['+', '-']) else { return Some((Zone::Utc, rest)) };
+        let after = digits.trim_start_matches(|next: char| next.is_ascii_digit() || next == ':');
+        let offset = rest.get(..rest.len() - after.len())?.trim_end_matches(':');
+        return Some((Zone::parse(offset)?, rest.get(offset.len()..)?));
     }
     let text = text.strip_prefix(' ').unwrap_or(text);
     let name = text.split([' ', ']', ':']).next().unwrap_or("");
@@ -156,6 +189,11 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
         _ => return None,
     };
     let (offset, rest) = text.split_at_checked(length)?;
+    // Any other number with a sign begins the message.
+    let has_minutes_of_a_zone = length == 3 || ["00", "30", "45"].iter().any(|minutes| offset.ends_with(minutes));
+    if !has_minutes_of_a_zone || rest.starts_with(|next: char| next.is_ascii_digit()) {
+        return None;
+    }
     Some((Zone::parse(offset)?, rest))
 }
 
@@ -163,8 +201,9 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
 fn is_header(before: &str) -> bool {
     let is_prose = |word: &str| {
         let name = word.trim_end_matches([':', ',']);
-        name.bytes().all(|byte| byte.is_ascii_alphabetic())
-            && name.bytes().any(|byte| byte.is_ascii_lowercase())
+        // Korean has no case.
+        name.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '_' | '\''))
+            && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
             && !WEEKDAYS.contains(&name)
             && level::of_text(name).is_none()
     };

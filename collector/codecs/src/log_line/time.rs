@@ -99,7 +99,7 @@ fn of_parts(mut clock: [u8; CLOCK_BYTES], rest: &str, window: Window) -> Option<
     let (sign, offset) = match zone.split_whitespace().next() {
         None => return window.admit_zoneless(Timestamp(time)),
         Some("Z" | "UTC" | "GMT") => return window.admit(Timestamp(time)),
-        Some(offset) => offset.split_at_checked(1)?,
+        Some(offset) => offset.trim_start_matches("GMT").trim_start_matches("UTC").split_at_checked(1)?,
     };
     let (hours, minutes) = offset.split_at_checked(2)?;
     let minutes = minutes.strip_prefix(':').unwrap_or(minutes);
