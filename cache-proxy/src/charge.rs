@@ -19,6 +19,11 @@ impl Charge {
         self.grow_to(bytes, budget)
     }
 
+    /// True while it takes memory from the budget.
+    pub(crate) fn is_held(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Like [`Charge::set`], but never shrinks.
     #[must_use]
     pub(crate) fn grow_to(&mut self, bytes: usize, budget: &MemoryBudget) -> bool {

@@ -12,7 +12,7 @@ mod session;
 use crate::cache::Cache;
 use crate::durable::{NOT_DURABLE, is_durable};
 use crate::limits::{READ_BYTES, UNCHARGED_BYTES, WRITE_STALLED};
-use crate::request_reader::NO_MEMORY_FOR_REQUEST;
+use crate::request_reader::{NO_MEMORY_FOR_REQUEST, REQUEST_TOO_SLOW};
 use crate::stream::Stream;
 use crate::tenants::clients::Client;
 use resp::Trust;
@@ -141,7 +141,16 @@ impl Connection {
         // A subscriber is waiting for messages, so it is not idle.
         let is_listening = responder.session.is_listening();
         self.client.note(if is_listening { Activity::Working } else { Activity::Resting });
-        matches!(self.next_event(responder.reader.buffer(), None).await, Event::Mail | Event::Read(Ok(1..)))
+        let deadline = responder.reader.deadline();
+        match self.next_event(responder.reader.buffer(), deadline).await {
+            Event::Mail | Event::Read(Ok(1..)) => true,
+            Event::Read(Ok(0) | Err(_)) => false,
+            Event::Timeout => {
+                responder.out.reply(responder.session.protocol()).error(REQUEST_TOO_SLOW);
+                basics::ignore_error(self.send(responder).await, "the connection is closed either way");
+                false
+            }
+        }
     }
 
     async fn next_event(&mut self, input: &mut Vec<u8>, deadline: Option<Instant>) -> Event {

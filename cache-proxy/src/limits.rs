@@ -12,6 +12,8 @@ pub(crate) const ARRIVALS_MAX: usize = 256;
 pub(crate) const READ_BYTES: usize = 16 * 1024;
 /// Requests beyond this are charged to the memory budget while they arrive. Without room they are refused.
 pub(crate) const UNCHARGED_BYTES: usize = 64 * 1024;
+/// How long such a request may take to arrive. Then its connection is closed, which frees the memory for other clients.
+pub(crate) const LONG_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Replies are sent when they have this size, and others get their turn.
 pub(crate) const REPLIES_BYTES: usize = 64 * 1024;
 /// Commands that one client runs before others get their turn.

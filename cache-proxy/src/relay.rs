@@ -28,7 +28,7 @@ use crate::cache::Cache;
 use crate::command::RequestSummary;
 use crate::credentials::punish;
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
-use crate::request_reader::{NO_MEMORY_FOR_REQUEST, RequestReader};
+use crate::request_reader::{NO_MEMORY_FOR_REQUEST, REQUEST_TOO_SLOW, RequestReader};
 use crate::stream::Stream;
 use crate::telemetry::Sampler;
 use crate::tenants::clients::Client;
@@ -169,9 +169,18 @@ impl Relay {
             let is_resting = has_reply && !self.dedicated.is_active;
             self.client.note(if is_resting { Activity::Resting } else { Activity::Working });
             let is_waiting = !matches!(reading, Some(Reading::Request { .. }));
+            let deadline = if is_waiting { None } else { reader.deadline() };
             let mut input = reading.map(|_| reader.buffer());
-            if !poll_fn(|context| self.poll_event(input.as_deref_mut(), is_waiting, context)).await? {
-                return Ok(());
+            let event = poll_fn(|context| self.poll_event(input.as_deref_mut(), is_waiting, context));
+            let outcome = match deadline {
+                Some(deadline) => tokio::time::timeout_at(deadline, event).await,
+                None => Ok(event.await),
+            };
+            match outcome {
+                Ok(Ok(true)) => {}
+                Ok(Ok(false)) => return Ok(()),
+                Ok(Err(error)) => return Err(error),
+                Err(_elapsed) => self.end_with(REQUEST_TOO_SLOW),
             }
         }
     }

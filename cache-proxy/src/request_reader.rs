@@ -5,13 +5,18 @@
 //! Start at [`RequestReader::peek`].
 
 use crate::charge::Charge;
-use crate::limits::{READ_BYTES, UNCHARGED_BYTES};
+use crate::limits::{LONG_REQUEST_TIMEOUT, READ_BYTES, UNCHARGED_BYTES};
 use basics::MemoryBudget;
 use resp::{Command, Parsed, Parser, ProtocolError, Request, Trust};
+use tokio::time::Instant;
 
 /// The error for a request that [`RequestReader::make_room`] has no memory for.
 pub(crate) const NO_MEMORY_FOR_REQUEST: &str =
     "OOM the request does not fit in the remaining memory (memory.budget); try again later";
+
+/// The error for a request that has missed its [deadline](RequestReader::deadline).
+pub(crate) const REQUEST_TOO_SLOW: &str = "ERR the request did not arrive completely within 30 seconds";
+const _: () = assert!(LONG_REQUEST_TIMEOUT.as_secs() == 30);
 
 #[derive(Default)]
 pub(crate) struct RequestReader {
@@ -22,6 +27,8 @@ pub(crate) struct RequestReader {
     /// Its length, once it is parsed. A request that has to wait is not parsed again.
     length: Option<usize>,
     charge: Charge,
+    /// When the first request must be complete, if it is long.
+    deadline: Option<Instant>,
 }
 
 /// A complete request. It has no arguments if the client sent an empty line.
@@ -67,6 +74,15 @@ impl RequestReader {
     /// Moves on to the next request.
     pub(crate) fn advance(&mut self) {
         self.begin += self.length.take().unwrap_or_default();
+        self.deadline = None;
+    }
+
+    /// When the incomplete request at the front must have arrived. A short one holds no memory of the budget, and has no deadline.
+    pub(crate) fn deadline(&mut self) -> Option<Instant> {
+        if self.deadline.is_none() && self.charge.is_held() && self.len() > READ_BYTES {
+            self.deadline = Some(Instant::now() + LONG_REQUEST_TIMEOUT);
+        }
+        self.deadline
     }
 
     /// Drops the requests that were passed, and frees memory that only a long one needed.

@@ -1,4 +1,4 @@
-//! The body of a request, with a minimum transfer rate.
+//! The body of a request, with a minimum transfer rate and a deadline.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -151,7 +151,7 @@ impl Drop for Pacer {
 /// How long a sender may keep us waiting for its next byte.
 fn read_timeout(pace: &Pace, received_bytes: u64, waited: Duration) -> Duration {
     let earned_ms = received_bytes.saturating_mul(1_000) / pace.bytes_per_second_min.max(1);
-    let allowed = pace.grace.saturating_add(Duration::from_millis(earned_ms));
+    let allowed = pace.grace.saturating_add(Duration::from_millis(earned_ms)).min(pace.total);
     pace.idle.min(allowed.saturating_sub(waited))
 }
 

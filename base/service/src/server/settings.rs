@@ -22,6 +22,8 @@ pub struct ServerSettings {
     pub body_grace: Duration,
     /// Bytes required for each second of waiting beyond the grace period.
     pub body_bytes_per_second_min: u64,
+    /// All waiting time for one body, whatever its rate. A large beginning would otherwise earn hours, and hold its memory as long.
+    pub body_total: Duration,
     /// Longest wait for the peer to take a response.
     pub write_stalled: Duration,
     /// Age at which a connection is retired, so that load spreads again; up to a tenth is added at random.
@@ -54,6 +56,8 @@ pub(crate) struct Pace {
     pub(crate) grace: Duration,
     /// Bytes required for each further second of waiting.
     pub(crate) bytes_per_second_min: u64,
+    /// All waiting time.
+    pub(crate) total: Duration,
 }
 
 impl Default for ServerSettings {
@@ -65,6 +69,7 @@ impl Default for ServerSettings {
             body_idle: Duration::from_secs(10),
             body_grace: Duration::from_secs(10),
             body_bytes_per_second_min: 1024,
+            body_total: Duration::from_secs(120),
             write_stalled: Duration::from_secs(30),
             age_max: Duration::from_secs(3600),
             retired: Duration::from_secs(900),
@@ -103,7 +108,12 @@ impl ServerSettings {
     }
 
     pub(crate) fn pace(&self) -> Pace {
-        Pace { idle: self.body_idle, grace: self.body_grace, bytes_per_second_min: self.body_bytes_per_second_min }
+        Pace {
+            idle: self.body_idle,
+            grace: self.body_grace,
+            bytes_per_second_min: self.body_bytes_per_second_min,
+            total: self.body_total,
+        }
     }
 
     /// How often a connection is checked: often enough for its shortest deadline, and at least once a second.

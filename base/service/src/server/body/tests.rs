@@ -2,7 +2,12 @@
 
 use super::*;
 
-const PACE: Pace = Pace { idle: Duration::from_secs(10), grace: Duration::from_secs(10), bytes_per_second_min: 1024 };
+const PACE: Pace = Pace {
+    idle: Duration::from_secs(10),
+    grace: Duration::from_secs(10),
+    bytes_per_second_min: 1024,
+    total: Duration::from_secs(120),
+};
 
 #[track_caller]
 fn check(received_bytes: u64, waited_s: u64, want_s: u64) {
@@ -22,6 +27,12 @@ fn every_kilobyte_earns_a_second_up_to_the_idle_limit() {
     check(5 * 1024, 10, 5);
     check(5 * 1024, 15, 0);
     check(100 * 1024, 20, 10);
+}
+
+#[test]
+fn a_large_beginning_earns_no_more_than_the_deadline() {
+    check(40 << 20, 115, 5);
+    check(40 << 20, 120, 0);
 }
 
 #[test]
