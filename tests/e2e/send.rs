@@ -122,6 +122,30 @@ fn a_pipe_is_sent_while_it_is_open() {
     stopped_cleanly(process);
 }
 
+#[test]
+fn a_live_line_without_a_time_has_the_time_of_reading() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let hours_ago = |hours: u64| now().saturating_sub(Duration::from_secs(hours * 3_600));
+    // The second time is beyond the retention.
+    for (service, source, started) in [("file", "-f app.log", hours_ago(3)), ("pipe", "-", hours_ago(24 * 400))] {
+        let mut file = File::create(dir.path().join("app.log")).unwrap();
+        let mut sender = Sender::start(&process, dir.path(), &format!("--service {service} {source}"));
+        let mut pipe = sender.0.stdin.take().unwrap();
+        let input: &mut dyn Write = if service == "file" { &mut file } else { &mut pipe };
+        let before = balanced(&process).received;
+        input.write_all(format!("{started} INFO started\n").as_bytes()).unwrap();
+        eventually("the first line has arrived", || balanced(&process).received > before);
+        let written = now();
+        input.write_all(b"panic: cannot pay\n").unwrap();
+        let record = found(&process, &format!("service={service} cannot pay"), 1).remove(0);
+        let time = basics::Timestamp::parse_rfc3339(record["time"].as_str().unwrap()).unwrap();
+        assert!((written..=now()).contains(&time), "{service}: {record}");
+        drop(pipe);
+    }
+    stopped_cleanly(process);
+}
+
 /// A program that writes numbered lines to `app.log`.
 struct Writer<'d> {
     dir: &'d Path,

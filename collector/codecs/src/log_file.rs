@@ -5,7 +5,7 @@
 //!
 //! Always true:
 //! - every line that is not blank ends up in a record, and at most a few of [`LINE_BYTES_MAX`] are held;
-//! - a line without a time has that of the line before it;
+//! - a line without a time has that of the line before it, unless it was written later. Then it has the time of reading;
 //! - all records of the bytes before [`LogFile::written_offset`] are in a request.
 //!
 //! Start at [`LogFile::push`].
@@ -17,7 +17,7 @@ mod origin;
 
 pub use origin::Origin;
 
-use crate::limits::LINE_BYTES_MAX;
+use crate::limits::{LINE_AHEAD_MAX, LINE_BYTES_MAX, LINE_LOOK_AHEAD_BYTES};
 use crate::log_line::{LineReader, crash};
 use crate::protobuf::text;
 use crate::translation::RequestBuilder;
@@ -38,9 +38,23 @@ pub struct LogFile {
     unfinished: (Vec<u8>, u64),
     /// For standard output and for standard error, which a container's log interleaves.
     lanes: [Lane; 2],
-    last_time: Option<Timestamp>,
+    fallback: Fallback,
+    timed_lines: u64,
     reader: LineReader,
     counts: Counts,
+}
+
+/// The time of a record that has none of its own.
+#[derive(Debug, Clone, Copy)]
+enum Fallback {
+    /// Nothing was read yet.
+    Unknown,
+    /// No line has a time, so the record gets that of its request.
+    None,
+    /// The time of the last line that had one. Before that line, it is the time of the first such line.
+    Neighbour(Timestamp),
+    /// The time at which the latest bytes were read.
+    Reading(Timestamp),
 }
 
 /// What was read of a file.
@@ -48,7 +62,7 @@ pub struct LogFile {
 pub struct Counts {
     /// Lines, including blank ones.
     pub lines: u64,
-    /// Records that have no time, because none of the lines so far had one.
+    /// Records that got the current time, because neither their line nor its neighbours had one.
     pub untimed: u64,
     /// Entries of the journal whose message `journalctl` has left out.
     pub omitted_messages: u64,
@@ -92,14 +106,35 @@ impl LogFile {
             modified,
             unfinished: (Vec::new(), offset),
             lanes: Default::default(),
-            last_time: None,
+            fallback: Fallback::Unknown,
+            timed_lines: 0,
             reader: LineReader::default(),
             counts: Counts::default(),
         }
     }
 
+    /// Says that the next bytes were written later than those before them, and are read at `now`.
+    ///
+    /// The earlier lines then say nothing about the time of the next ones: a crash may follow hours of silence.
+    pub fn note_later_write(&mut self, now: Timestamp) {
+        self.fallback = Fallback::Reading(now);
+    }
+
+    /// How many records so far began with a time of their own.
+    pub fn timed_lines(&self) -> u64 {
+        self.timed_lines
+    }
+
+    /// True when the bytes so far end in the middle of a line.
+    pub fn is_within_line(&self) -> bool {
+        !self.unfinished.0.is_empty()
+    }
+
     /// Reads the next bytes. The last record is held back, since the next line may continue it.
     pub fn push(&mut self, bytes: &[u8], out: &mut RequestBuilder) {
+        if matches!(self.fallback, Fallback::Unknown) && !bytes.is_empty() {
+            self.fallback = self.first_time(bytes, out.now()).map_or(Fallback::None, Fallback::Neighbour);
+        }
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.unfinished.0.extend_from_slice(piece);
             while self.unfinished.0.len() > LINE_BYTES_MAX {
@@ -152,6 +187,17 @@ impl LogFile {
     /// What was read since the last call.
     pub fn take_counts(&mut self) -> Counts {
         std::mem::take(&mut self.counts)
+    }
+
+    /// The time of the first whole line that has one. A banner before it was written just as long ago.
+    fn first_time(&mut self, bytes: &[u8], now: Timestamp) -> Option<Timestamp> {
+        let start = text::lossy(bytes.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(bytes));
+        let (lines, _unfinished) = start.rsplit_once('\n')?;
+        let written = self.modified.unwrap_or(now);
+        lines.lines().find_map(|line| {
+            let entry = Entry::of_line(line, self.zone, written);
+            entry.time.or_else(|| plausible(self.reader.time(&entry.text, self.zone, written), now))
+        })
     }
 
     /// Takes the first `length` bytes of the unfinished line for a line.
@@ -222,8 +268,16 @@ impl LogFile {
             return;
         }
         self.write_pending(lane, out);
-        entry.time = entry.time.or(own_time).or(self.last_time);
-        self.last_time = entry.time;
+        match (entry.time.or(plausible(own_time, out.now())), self.fallback) {
+            (Some(time), _) => {
+                entry.time = Some(time);
+                self.fallback = Fallback::Neighbour(time);
+                self.timed_lines += 1;
+            }
+            (None, Fallback::Neighbour(time)) => entry.time = Some(time),
+            (None, Fallback::Reading(time)) => entry.read_at = Some(time),
+            (None, Fallback::Unknown | Fallback::None) => {}
+        }
         let trace = Trace::of_first(&entry.text, own_time.is_some());
         if let Some(lane) = self.lanes.get_mut(lane) {
             lane.pending = Some((entry, offset, trace));
@@ -247,12 +301,18 @@ impl LogFile {
         let Some((mut entry, ..)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.take()) else { return };
         // An object that is printed over several lines has its time only as a whole.
         if entry.text.starts_with("{\n") {
-            entry.time = self.reader.time(&entry.text, self.zone, out.now()).or(entry.time);
+            entry.time = plausible(self.reader.time(&entry.text, self.zone, out.now()), out.now()).or(entry.time);
         }
         let (untimed, times) = (u64::from(entry.time.is_none()), entry.time.map(|time| (time, time)));
         self.counts.add(Counts { untimed, times, ..Counts::default() });
+        entry.time = entry.time.or(entry.read_at);
         entry.write(&self.origin, out);
     }
+}
+
+/// A date in the future is something that the line talks about, such as an expiry.
+fn plausible(time: Option<Timestamp>, now: Timestamp) -> Option<Timestamp> {
+    time.filter(|time| *time <= now.saturating_add(LINE_AHEAD_MAX))
 }
 
 #[cfg(test)]

@@ -9,7 +9,9 @@ use super::positions::Position;
 use super::read::{Batcher, CHUNK_BYTES, PAUSE, Source, decoded, flush_quiet, modified};
 use super::rotation::{is_rotated, rotated_files};
 use crate::failure::Failure;
+use basics::Clock;
 use collector::client::LogFile;
+use service::SystemClock;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
@@ -54,6 +56,10 @@ struct Opened {
     tail: Vec<u8>,
     offset: u64,
     last_read: Instant,
+    /// Its length when that was last looked up. No read goes past it, since the bytes after it were written later.
+    known_bytes: u64,
+    /// The last read began with bytes that were written after those before them were read.
+    has_later_write: bool,
 }
 
 /// Refuses inputs that cannot be followed together.
@@ -134,7 +140,7 @@ impl Follower {
         let chunk = opened.read().ok().flatten();
         let has_read = chunk.as_ref().is_some_and(|chunk| !chunk.is_empty());
         let is_gone = chunk.is_none() || !has_read && opened.file.metadata().is_ok_and(|file| file.nlink() == 0);
-        lines.push(&chunk.unwrap_or_default(), &mut out.records);
+        opened.push(&chunk.unwrap_or_default(), lines, out);
         if is_gone {
             lines.finish(&mut out.records);
         } else if opened.last_read.elapsed() >= PAUSE {
@@ -169,7 +175,7 @@ impl Follower {
                 opened.has_ended(&self.source.path)?
             }
             Ok(Some(chunk)) => {
-                lines.push(&chunk, &mut out.records);
+                opened.push(&chunk, lines, out);
                 flush_quiet(lines, &mut self.flushed_at, out);
                 out.progress.inc(chunk.len() as u64);
                 out.counts.add(lines.take_counts());
@@ -260,7 +266,9 @@ impl Opened {
         text.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
         let unpacked =
             is_compressed.then(|| Box::new(io::Cursor::new(head.clone()).chain(text)) as Box<dyn Read + Send>);
-        Ok(Opened { file, unpacked, head, tail: Vec::new(), offset: 0, last_read: Instant::now() })
+        let known_bytes = file.metadata()?.len();
+        let last_read = Instant::now();
+        Ok(Opened { file, unpacked, head, tail: Vec::new(), offset: 0, last_read, known_bytes, has_later_write: false })
     }
 
     /// `None` if the file is shorter, or has other bytes before the position.
@@ -284,7 +292,14 @@ impl Opened {
         let mut chunk = vec![0; CHUNK_BYTES];
         let length = match &mut self.unpacked {
             Some(text) => text.read(&mut chunk)?,
-            None => self.file.read_at(&mut chunk, self.offset)?,
+            None => {
+                self.has_later_write = self.offset >= self.known_bytes;
+                if self.has_later_write {
+                    self.known_bytes = self.file.metadata()?.len();
+                }
+                let unread = usize::try_from(self.known_bytes.saturating_sub(self.offset)).unwrap_or(usize::MAX);
+                self.file.read_at(&mut chunk[..unread.min(CHUNK_BYTES)], self.offset)?
+            }
         };
         chunk.truncate(length);
         // Checked after the read, which may already have been of the new contents.
@@ -299,6 +314,14 @@ impl Opened {
             (self.offset, self.last_read) = (self.offset + length as u64, Instant::now());
         }
         Ok(Some(chunk))
+    }
+
+    /// Passes on the bytes of the last read.
+    fn push(&self, chunk: &[u8], lines: &mut LogFile, out: &mut Batcher) {
+        if self.has_later_write {
+            lines.note_later_write(SystemClock::new().now());
+        }
+        lines.push(chunk, &mut out.records);
     }
 
     fn is_unchanged(&self) -> io::Result<bool> {

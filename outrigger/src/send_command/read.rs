@@ -21,6 +21,9 @@ const BATCH_BYTES: usize = 512 * 1024;
 const BATCH_AGE: Duration = Duration::from_millis(250);
 /// A writer that pauses for this long has ended its stack trace.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
+/// A line of a pipe was written later than the lines before it once we have waited this long for input after a line break.
+/// A program that passes on a file, such as `zcat`, rarely stalls there.
+const LIVE_WAIT: Duration = Duration::from_millis(50);
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 const UTF_16: &str = "it is UTF-16; use `iconv -f UTF-16 FILE | outrigger send -`";
@@ -127,10 +130,30 @@ impl Source {
         };
         let chunks = chunks_of(out.progress.wrap_read(raw))?;
         let (mut stopped_at, mut flushed_at) = (None, Instant::now());
+        let is_pipe = self.is_pipe();
+        // How long we have waited for input since the last line with a time.
+        let mut waited = Duration::ZERO;
+        let mut has_read = false;
         // Ctrl-C also reaches the writer of a pipe, whose last words are still to come.
-        while stopped_at.is_none_or(|at: Instant| self.is_pipe() && at.elapsed() < PAUSE) {
-            match chunks.recv_timeout(PAUSE) {
-                Ok(chunk) => lines.push(&chunk?, &mut out.records),
+        while stopped_at.is_none_or(|at: Instant| is_pipe && at.elapsed() < PAUSE) {
+            let began = Instant::now();
+            let received = chunks.recv_timeout(PAUSE);
+            // A writer with a buffer stops in the middle of a line too, but so does any copy of a file for a moment.
+            if !lines.is_within_line() || received.is_err() {
+                waited += began.elapsed();
+            }
+            match received {
+                Ok(chunk) => {
+                    if is_pipe && has_read && waited >= LIVE_WAIT {
+                        lines.note_later_write(SystemClock::new().now());
+                    }
+                    let timed_before = lines.timed_lines();
+                    lines.push(&chunk?, &mut out.records);
+                    if !has_read || lines.timed_lines() > timed_before {
+                        waited = Duration::ZERO;
+                    }
+                    has_read = true;
+                }
                 Err(RecvTimeoutError::Timeout) => lines.flush(&mut out.records),
                 Err(RecvTimeoutError::Disconnected) => break,
             }

@@ -12,6 +12,8 @@ use model::{LineSyntax, Zone, json};
 pub(super) struct Entry {
     pub(super) text: String,
     pub(super) time: Option<Timestamp>,
+    /// When it was read, if it has no time and was written while the file was being followed.
+    pub(super) read_at: Option<Timestamp>,
     /// The name of a syslog severity.
     pub(super) priority: &'static str,
     pub(super) program: String,
@@ -150,6 +152,7 @@ fn syslog(line: &str, zone: Zone, now: Timestamp) -> Option<Entry> {
     Some(Entry {
         text: syslog::unescaped(message.text).into_owned(),
         time: message.time.map(|time| time.in_zone(zone)),
+        read_at: None,
         priority: message.severity(),
         program: message.program.to_owned(),
         process: message.process.to_owned(),

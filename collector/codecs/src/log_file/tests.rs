@@ -260,3 +260,55 @@ proptest! {
         prop_assert_eq!(records, read("/a.log", &text, 1_000));
     }
 }
+
+#[test]
+fn a_line_that_is_written_later_has_the_time_of_reading() {
+    let mut file = LogFile::new(Origin::new("", None, Vec::new()), SEOUL, None, 0);
+    let mut out = builder();
+    file.push(b"banner\n2027-01-15T04:00:00Z INFO started\nready\n", &mut out);
+    file.note_later_write(Timestamp::parse_rfc3339("2027-01-15T07:00:00Z").unwrap());
+    file.push(b"cannot pay\n2027-01-15T07:00:01Z INFO started\nready\n", &mut out);
+    file.note_later_write(Timestamp::parse_rfc3339("2027-01-15T07:30:00Z").unwrap());
+    file.push(b"killed\n", &mut out);
+    file.finish(&mut out);
+    let records = logs(out);
+    let times: Vec<&str> = records.iter().map(|record| record.split_at(8).0).collect();
+    assert_eq!(times, ["04:00:00", "04:00:00", "04:00:00", "07:00:00", "07:00:01", "07:00:01", "07:30:00"]);
+    assert_eq!(file.take_counts().untimed, 2);
+}
+
+#[test]
+fn the_message_does_not_change_the_time_before_it() {
+    for (line, want) in [
+        ("2026-03-01 13:00:00 AMQP connection lost", "2026-03-01T04:00:00Z"),
+        ("2026-03-01 10:00:00 PMD found 3 violations", "2026-03-01T01:00:00Z"),
+        ("2026-03-01 10:00:00 -1234 is the balance", "2026-03-01T01:00:00Z"),
+        ("2026-03-01 10:00:00 +050000 points", "2026-03-01T01:00:00Z"),
+        ("2026-03-01 7:00:00 pm paid", "2026-03-01T10:00:00Z"),
+        ("3/1/2026, 7:00:00\u{202f}PM paid", "2026-03-01T10:00:00Z"),
+        ("25/03/2026, 7:00:00 pm paid", "2026-03-25T10:00:00Z"),
+        ("Sun Mar 01 2026 11:00:00 GMT+0100 (Central European Standard Time) paid", "2026-03-01T10:00:00Z"),
+        ("2026-03-01 19:00:00 UTC+9: paid", "2026-03-01T10:00:00Z"),
+    ] {
+        let records = read("/a.log", &format!("{line}\n"), 100);
+        assert!(records.concat().starts_with(&format!("{want} ")), "{line}: {records:?}");
+    }
+}
+
+#[test]
+fn a_date_that_a_line_talks_about_is_not_its_time() {
+    for line in
+        ["만료 시각 2026-01-01 10:00:00", "created_at: 2026-01-01 10:00:00", "2030-01-01 10:00:00 is the deadline"]
+    {
+        let records = read("/a.log", &format!("2027-01-15T07:00:00Z up\n{line}\n"), 7);
+        assert_eq!(records.last().unwrap(), &format!("07:00:00Z {{a}} {line}"));
+    }
+}
+
+#[test]
+fn an_applications_line_is_not_taken_for_syslog() {
+    for line in ["2027-01-15T16:00:00.250+09:00 payment failed: no card", "Jan 15 16:00:00 Connection lost: reset"] {
+        let records = read("/var/log/shop.log", &format!("{line}\n"), 7);
+        assert!(records.concat().ends_with(&format!("{{shop}} {line}")), "{records:?}");
+    }
+}
