@@ -220,8 +220,16 @@ fn syslog_is_received_in_all_framings_and_what_was_written_before_a_stop_is_kept
     stream.write_all(b"11 <12>counted<12>ended\0<12>two\n lines\n").unwrap();
     let bodies: Vec<_> = found(&process, "level=warn", 3).iter().map(|record| record["body"].clone()).collect();
     assert_eq!(bodies, ["counted", "ended", "two\n lines"]);
-    assert_eq!(request_to_syslog(tcp), 0);
-    assert!(doctor(&process, dir.path()).contains("the sender speaks HTTP"));
+    for start in
+        ["POST / HTTP/1.1\r\nHost: a", "PUT /a HTTP/1.1", "PRI * HTTP/2.0", "*1\r\n$4\r\nPING", "SSH-2.0-a", "7"]
+    {
+        assert_eq!(request_to_syslog(tcp, start), 0, "{start}");
+    }
+    socket.send_to(b"forged:1|c", udp).unwrap();
+    eventually("doctor names the other protocols", || {
+        let report = doctor(&process, dir.path());
+        report.contains("the sender speaks HTTP") && report.contains("must begin with a priority")
+    });
 
     // Equal messages are no retries.
     stream.write_all("<14>again\n".repeat(5_000).as_bytes()).unwrap();
@@ -233,11 +241,40 @@ fn syslog_is_received_in_all_framings_and_what_was_written_before_a_stop_is_kept
     stopped_cleanly(process);
 }
 
-/// Posts as a web page could, and returns the length of the response.
-fn request_to_syslog(at: SocketAddr) -> usize {
+/// Sends a syslog message as the body of another protocol's request, and returns the length of the response.
+fn request_to_syslog(at: SocketAddr, start: &str) -> usize {
     let mut stream = TcpStream::connect(at).unwrap();
-    stream.write_all(b"POST / HTTP/1.1\r\nHost: a\r\n\r\n<11>forged\n").unwrap();
+    stream.write_all(format!("{start}\r\n\r\n<11>forged\n").as_bytes()).unwrap();
     stream.read_to_end(&mut Vec::new()).unwrap_or(0)
+}
+
+#[test]
+fn a_list_of_senders_also_applies_to_this_machine() {
+    let dir = tempfile::tempdir().unwrap();
+    let listener = |allow: &str| format!("{{ protocol: udp, listen: '127.0.0.1:0', allow: [{allow}] }}");
+    let process = start(dir.path(), &format!("syslog: [{}, {}]", listener("10.0.0.0/8"), listener("127.0.0.1")));
+    let [closed, open] = syslog_addresses(&process)[..] else { panic!("two listeners") };
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    socket.send_to(b"<14>paid, refused", closed).unwrap();
+    eventually("doctor names the sender", || doctor(&process, dir.path()).contains("not in the listener's `allow`"));
+    socket.send_to(b"<14>paid", open).unwrap();
+    assert_eq!(found(&process, "paid", 1)[0]["body"], "paid");
+    stopped_cleanly(process);
+}
+
+#[test]
+fn a_retry_with_whole_seconds_is_stored_once_unless_its_lines_may_be_new() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let second = now().0 / 1_000_000_000;
+    let retried = push(json!({ "app": "a" }), &[second - 2, second - 2, second - 1].map(Timestamp::from_seconds));
+    let repeated = push(json!({ "app": "b" }), &[Timestamp::from_seconds(second)]);
+    for body in [&retried, &retried, &repeated, &repeated] {
+        assert_eq!(request(process.web, &format!("POST {PUSH}"), &[], body).status, 204);
+    }
+    found(&process, "service=b", 2);
+    found(&process, "service=a", 3);
+    stopped_cleanly(process);
 }
 
 #[test]

@@ -3,20 +3,23 @@
 //! No message is refused. Where the header cannot be read, the rest is the text of the record. That is why `syslog_loose` is not
 //! used: it loses the priority of a message without a timestamp, and drops malformed structured data.
 //!
-//! Start at [`Framer`] for a stream, and at [`write`] for one message.
+//! Start at [`Framer`] for a stream, and at [`MessageBatch`] for the messages.
 
 mod framing;
+mod zones;
 
-pub use framing::Framer;
+pub use framing::{Framer, Opening};
+pub use zones::{SenderZone, SenderZones};
 
-use crate::limits::{LINE_NAME_BYTES_MAX, SYSLOG_SKEW_MAX, TRANSLATED_ATTRIBUTES_MAX};
+use crate::CodecError;
+use crate::limits::{LINE_NAME_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
 use crate::log_line::header_time::{self, HeaderTime};
 use crate::log_line::time::month_of;
 use crate::log_line::{id_key, level};
 use crate::protobuf::text;
-use crate::translation::{Attributes, HOST_NAME, RequestBuilder, SERVICE_NAME};
+use crate::translation::{Attributes, COPIES_OF_LINE, HOST_NAME, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
-use model::Zone;
+use core::net::IpAddr;
 use std::borrow::Cow;
 
 /// The names of the severities, by their numbers.
@@ -28,15 +31,22 @@ const FACILITIES: [&str; 24] = [
 
 /// The service of a message that names no program.
 const UNNAMED: &str = "syslog";
-const QUARTER_HOUR_NANOS: i64 = 15 * 60 * 1_000_000_000;
+/// What a message takes besides its text while a batch is translated: its parts, its sender and time, and its record.
+const PARSED_MESSAGE_BYTES: usize = size_of::<Message<'_>>() + 128;
 
-/// The zone of times that name none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SenderZone {
-    /// This one.
-    Fixed(Zone),
-    /// The zone whose clocks show that time at the moment, or else this one.
-    Detected(Zone),
+/// Messages that are translated together. Seen together, buffered messages can be told from those of another zone.
+#[derive(Debug, Default)]
+pub struct MessageBatch {
+    text: String,
+    frames: Vec<Frame>,
+}
+
+/// A message of a batch.
+#[derive(Debug, Clone, Copy)]
+struct Frame {
+    peer: IpAddr,
+    /// Where it ends in the batch's text.
+    end: usize,
 }
 
 /// The parts of a message. A missing text is empty.
@@ -49,30 +59,69 @@ pub(crate) struct Message<'t> {
     pub(crate) program: &'t str,
     pub(crate) process: &'t str,
     message_id: &'t str,
-    /// The element, name and escaped value of each parameter.
-    parameters: Vec<(&'t str, &'t str, &'t str)>,
+    /// Its well-formed structured data, as it is written.
+    data: &'t str,
     pub(crate) text: &'t str,
     /// The header is beyond doubt: it has a priority, or a host and a tag with a colon.
     pub(crate) is_certain: bool,
 }
 
-/// Appends a message as a record. `peer` is the address of its sender, and names the host if the message does not.
-pub fn write(frame: &[u8], peer: &str, zone: SenderZone, out: &mut RequestBuilder) {
-    let frame = text::lossy(frame);
-    let frame = frame.trim_end_matches(['\n', '\r', '\0']);
-    if frame.is_empty() {
-        return;
+impl MessageBatch {
+    /// Adds a message, unless it is blank. `peer` is the address of its sender, and names the host if the message does not.
+    pub fn push(&mut self, frame: &[u8], peer: IpAddr) {
+        let length = frame.iter().rposition(|byte| !matches!(byte, b'\n' | b'\r' | 0)).map_or(0, |last| last + 1);
+        if length == 0 {
+            return;
+        }
+        let (message, _terminator) = frame.split_at(length);
+        text::push_lossy(message, &mut self.text);
+        self.frames.push(Frame { peer, end: self.text.len() });
     }
-    let message = Message::parse(frame, out.now());
-    let time = message.time.map(|time| moment_of(time, zone, out.now()));
-    out.resource(|resource| {
-        resource.text(SERVICE_NAME, if message.program.is_empty() { UNNAMED } else { message.program });
-        resource.text(HOST_NAME, if message.host.is_empty() { peer } else { message.host });
-    });
-    out.line((time, message.severity(), &unescaped(message.text)), |attributes| {
-        message.each_field(&mut |key, value| attributes.text(key, value));
-        write_process(message.process, attributes);
-    });
+
+    /// The number of messages.
+    pub fn message_count(&self) -> usize {
+        self.frames.len()
+    }
+
+    /// The memory that the batch holds.
+    pub fn memory_bytes(&self) -> usize {
+        self.text.capacity() + self.frames.capacity() * size_of::<Frame>()
+    }
+
+    /// The most that the batch holds while this message is added. Both copies of a buffer exist while it doubles.
+    pub fn memory_bytes_with(&self, frame: &[u8]) -> usize {
+        3 * (self.text.len() + text::lossy_length(frame) + (self.frames.len() + 2) * size_of::<Frame>())
+    }
+
+    /// About the limit that [`MessageBatch::translate`] needs, in bytes.
+    pub fn translated_bytes(&self) -> usize {
+        self.text.len() + self.frames.len() * PARSED_MESSAGE_BYTES
+    }
+
+    /// Appends a record for each message. The builder's time must be that at which they arrived.
+    ///
+    /// # Errors
+    /// When the records grow beyond the builder's limit.
+    pub fn translate(&self, zones: &SenderZones, out: &mut RequestBuilder) -> Result<(), CodecError> {
+        out.hold(self.frames.len() * PARSED_MESSAGE_BYTES)?;
+        let mut messages = Vec::with_capacity(self.frames.len());
+        let mut start = 0;
+        for frame in &self.frames {
+            messages.push((frame.peer, Message::parse(self.text.get(start..frame.end).unwrap_or(""), out.now())));
+            start = frame.end;
+        }
+        let times = zones.times(&messages, out.now());
+        for ((peer, message), time) in messages.iter().zip(times) {
+            out.reserve_scratch(COPIES_OF_LINE * (message.text.len() + message.data.len()))?;
+            message.write(*peer, time, out);
+        }
+        out.check_size()
+    }
+}
+
+/// True for a datagram that begins with a priority, as every syslog message does.
+pub fn is_message(datagram: &[u8]) -> bool {
+    framing::opening_of(datagram) == Opening::Syslog
 }
 
 /// Writes the id of a process, which is not always a number.
@@ -103,6 +152,20 @@ impl<'t> Message<'t> {
         Message { priority, is_certain: message.is_certain || priority.is_some(), ..message }
     }
 
+    fn write(&self, peer: IpAddr, time: Option<Timestamp>, out: &mut RequestBuilder) {
+        out.resource(|resource| {
+            resource.text(SERVICE_NAME, if self.program.is_empty() { UNNAMED } else { self.program });
+            match self.host {
+                "" => resource.text(HOST_NAME, &peer.to_string()),
+                host => resource.text(HOST_NAME, host),
+            }
+        });
+        out.line((time, self.severity(), &unescaped(self.text)), |attributes| {
+            self.each_field(&mut |key, value| attributes.text(key, value));
+            write_process(self.process, attributes);
+        });
+    }
+
     /// The name of its severity; empty without a priority.
     pub(crate) fn severity(&self) -> &'static str {
         self.priority.and_then(|priority| SEVERITIES.get(usize::from(priority % 8))).unwrap_or(&"")
@@ -118,14 +181,14 @@ impl<'t> Message<'t> {
             self.priority.and_then(|priority| FACILITIES.get(usize::from(priority / 8))).unwrap_or(&""),
         );
         each("syslog.msgid", self.message_id);
-        for (element, name, value) in &self.parameters {
+        structured_data(self.data, &mut |element, name, value| {
             let key = match id_key(name) {
                 Some(key) => key.to_owned(),
-                None if name.is_empty() => (*element).to_owned(),
+                None if name.is_empty() => element.to_owned(),
                 None => format!("{element}.{name}"),
             };
             each(&key, &parameter_value(value));
-        }
+        });
     }
 
     /// Reads `1 TIME HOST PROGRAM PROCESS ID DATA TEXT`, where a dash is a missing value.
@@ -138,16 +201,17 @@ impl<'t> Message<'t> {
             written => Some(header_time::find(written, Timestamp(0))?),
         };
         let rest = parts.next().unwrap_or("");
-        let (parameters, text) = match rest.strip_prefix("- ").or((rest == "-").then_some("")) {
-            Some(text) => (Vec::new(), text),
-            None => structured_data(rest).unwrap_or((Vec::new(), rest)),
+        let (data, text) = match rest.strip_prefix("- ").or((rest == "-").then_some("")) {
+            Some(text) => ("", text),
+            None => structured_data(rest, &mut |_, _, _| ()).unwrap_or(("", rest)),
         };
         // rsyslog keeps the space that followed the tag.
         let text = text.strip_prefix(' ').unwrap_or(text).trim_start_matches('\u{feff}');
-        Some(Message { priority: None, time, host, program, process, message_id, parameters, text, is_certain: true })
+        Some(Message { priority: None, time, host, program, process, message_id, data, text, is_certain: true })
     }
 
-    /// Reads `TIME HOST PROGRAM[PROCESS]: TEXT`. Senders leave out the host, the process or the colon.
+    /// Reads `TIME HOST PROGRAM[PROCESS]: TEXT`. Senders leave out the host, the process or the colon, so a word that may also
+    /// begin the text stays in the text.
     fn rfc3164(rest: &'t str, now: Timestamp) -> Option<Message<'t>> {
         let start = rest.strip_prefix(' ').unwrap_or(rest);
         let time = header_time::find(start, now).filter(|time| time.bytes.0 == 0)?;
@@ -162,20 +226,40 @@ impl<'t> Message<'t> {
             return None;
         }
         let has_host = is_name(first) && !first.ends_with([':', ']']) && !after.is_empty();
-        let (host, header) = if has_host { (first, after) } else { ("", header) };
-        let (tag, text) = header.split_once(' ').unwrap_or((header, ""));
-        let mut message = Message { time: Some(time), host, text: header, ..Message::default() };
+        let (host, after_host) = if has_host { (first, after) } else { ("", header) };
+        let (tag, text) = after_host.split_once(' ').unwrap_or((after_host, ""));
         let name = tag.strip_suffix(':').unwrap_or(tag);
         let (program, process) = name.split_once('[').map_or((name, ""), |(name, id)| (name, id.trim_end_matches(']')));
-        // Relaying a message of RFC 5424, rsyslog writes the tag without a colon.
-        let is_bare_tag = has_host && !text.is_empty() && tag.starts_with(char::is_alphabetic);
-        if is_name(program) && (tag.ends_with(':') || !process.is_empty() || is_bare_tag) {
-            (message.program, message.process, message.text) = (program, process, text);
-            // Applications write `Z`, and syslog daemons an offset.
-            message.is_certain = has_host && tag.ends_with(':') && !written.ends_with('Z');
+        let message = Message { time: Some(time), text: header, ..Message::default() };
+        if is_program(program) && (tag.ends_with(':') || !process.is_empty()) {
+            // `payment failed: no card` has the same form, so a file needs another sign. Applications write `Z` or
+            // milliseconds, and syslog daemons an offset and microseconds.
+            let is_time_of_daemon = !is_rfc3339 || written.len() == "2026-12-29T10:00:00.000000+09:00".len();
+            let is_word_of_daemon = is_time_of_daemon && !host.starts_with(char::is_uppercase);
+            let has_sign = !process.is_empty() || program == "kernel" || is_host_name(host) || is_word_of_daemon;
+            let is_certain = has_host && tag.ends_with(':') && !written.ends_with('Z') && has_sign;
+            return Some(Message { host, program, process, text, is_certain, ..message });
         }
-        Some(message)
+        if !is_host_name(host) {
+            return Some(message);
+        }
+        // Relaying a message of RFC 5424, rsyslog writes the tag without a colon.
+        let is_bare_tag = is_program(program) && !text.is_empty() && tag.starts_with(char::is_lowercase);
+        Some(Message { host, program: if is_bare_tag { program } else { "" }, text: after_host, ..message })
     }
+}
+
+/// True for a word that is more likely a host than the start of a sentence: `web-1`, `db.shop` or `localhost`.
+fn is_host_name(word: &str) -> bool {
+    let is_of_host = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b':');
+    let has_sign = word.trim_end_matches('.').bytes().any(|byte| !byte.is_ascii_alphabetic());
+    word.bytes().all(is_of_host) && (has_sign || word == "localhost")
+}
+
+/// False for what begins a text instead: a level, JSON, a pair, or the kind of event that switches write as `%LINK-3-UPDOWN`.
+fn is_program(word: &str) -> bool {
+    let is_level = word.bytes().all(|byte| byte.is_ascii_uppercase()) && level::of_text(word).is_some();
+    is_name(word) && !is_level && !word.contains(['%', '{', '"', '='])
 }
 
 /// Reads `<134>`.
@@ -188,16 +272,19 @@ fn is_name(word: &str) -> bool {
     (1..=LINE_NAME_BYTES_MAX).contains(&word.len())
 }
 
-type Parameters<'t> = Vec<(&'t str, &'t str, &'t str)>;
-
-/// Reads `[id name="value"]…`, and returns the text after it. An element without parameters has the value `true`.
-fn structured_data(mut rest: &str) -> Option<(Parameters<'_>, &str)> {
-    let mut parameters = Vec::new();
-    rest.starts_with('[').then_some(())?;
+/// Reads `[id name="value"]…`, and returns it and the text after it.
+///
+/// `each` gets the element, name and escaped value of each parameter. An element without parameters has the value `true`.
+fn structured_data<'t>(written: &'t str, each: &mut dyn FnMut(&str, &str, &str)) -> Option<(&'t str, &'t str)> {
+    let mut rest = written;
+    let mut count = 0;
     while let Some(element) = rest.strip_prefix('[') {
         let id;
         (id, rest) = element.split_at_checked(element.find([' ', ']'])?).filter(|(id, _)| is_name(id))?;
-        parameters.extend(rest.starts_with(']').then_some((id, "", "true")));
+        if rest.starts_with(']') {
+            each(id, "", "true");
+            count += 1;
+        }
         while !rest.starts_with(']') {
             let (name, quoted) =
                 rest.strip_prefix(' ')?.split_once("=\"").filter(|(name, _)| !name.contains([' ', ']']))?;
@@ -207,12 +294,16 @@ fn structured_data(mut rest: &str) -> Option<(Parameters<'_>, &str)> {
                 is_escaped = byte == b'\\' && !is_escaped;
                 is_end
             })?;
-            parameters.push((id, name, quoted.get(..end)?));
-            rest = quoted.get(end + 1..).filter(|_| parameters.len() <= TRANSLATED_ATTRIBUTES_MAX)?;
+            each(id, name, quoted.get(..end)?);
+            count += 1;
+            rest = quoted.get(end + 1..)?;
         }
-        rest = rest.get(1..).filter(|_| parameters.len() <= TRANSLATED_ATTRIBUTES_MAX)?;
+        rest = rest.get(1..)?;
     }
-    Some((parameters, rest.strip_prefix(' ').unwrap_or(rest)))
+    if !(1..=TRANSLATED_ATTRIBUTES_MAX).contains(&count) {
+        return None;
+    }
+    Some((written.get(..written.len() - rest.len())?, rest.strip_prefix(' ').unwrap_or(rest)))
 }
 
 /// Resolves `\"`, `\\` and `\]`. Any other backslash is an ordinary character.
@@ -224,21 +315,6 @@ fn parameter_value(written: &str) -> String {
         );
     }
     value
-}
-
-fn moment_of(time: HeaderTime, zone: SenderZone, now: Timestamp) -> Timestamp {
-    match (zone, time.zone) {
-        (SenderZone::Detected(usual), None) => {
-            let ahead = time.shown.0.saturating_sub(now.0);
-            let quarters = ahead.saturating_add(QUARTER_HOUR_NANOS / 2).div_euclid(QUARTER_HOUR_NANOS);
-            // Zones are whole or half hours apart, except Nepal's.
-            let is_zone = (-48..=56).contains(&quarters) && (quarters % 2 == 0 || quarters == 23);
-            let moment = is_zone.then(|| Timestamp(time.shown.0 - quarters * QUARTER_HOUR_NANOS));
-            let is_now = |moment: &Timestamp| u128::from(moment.0.abs_diff(now.0)) <= SYSLOG_SKEW_MAX.as_nanos();
-            moment.filter(is_now).unwrap_or_else(|| time.in_zone(usual))
-        }
-        (SenderZone::Detected(zone) | SenderZone::Fixed(zone), _) => time.in_zone(zone),
-    }
 }
 
 #[cfg(test)]

@@ -19,14 +19,14 @@ pub struct SyslogConfig {
     pub protocol: SyslogProtocol,
     /// The address and port to listen on, such as `0.0.0.0:5514`.
     pub listen: ListenAddress,
-    /// The addresses and networks that may send, such as `10.0.0.0/8`. This machine always may, and so may a sender with a
-    /// certificate of `security.client_certificates`.
+    /// The addresses and networks that may send, such as `10.0.0.0/8`. List `127.0.0.1` too if this machine sends. Without a list,
+    /// a listener on a loopback address admits all senders. A sender with a certificate of `security.client_certificates` needs no entry.
     #[serde(default)]
     pub allow: Vec<String>,
     /// The tenant of the messages. A client certificate brings its own.
     #[serde(default = "default_tenant")]
     pub tenant: String,
-    /// The zone of timestamps that name none, such as `Asia/Seoul`. By default it is detected for each message.
+    /// The zone of timestamps that name none, such as `Asia/Seoul`. By default it is detected for each sender.
     #[serde(default)]
     pub timezone: Option<String>,
 }

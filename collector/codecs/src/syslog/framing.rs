@@ -19,6 +19,17 @@ pub struct Framer {
     counted_rest: usize,
 }
 
+/// What the first bytes of a sender say about its protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Opening {
+    /// A priority, or a length and a priority.
+    Syslog,
+    /// Anything else.
+    Other,
+    /// More bytes are needed to tell.
+    Unknown,
+}
+
 /// What a text begins with.
 enum Start {
     Counted {
@@ -49,6 +60,22 @@ impl Framer {
         self.buffer.shrink_to_fit();
     }
 
+    /// Allocates at once for the longest message and one more read of `read_bytes`, so that the buffer never doubles.
+    pub fn reserve_longest(&mut self, read_bytes: usize) {
+        self.shrink();
+        self.buffer.reserve_exact(Framer::longest_bytes(read_bytes).saturating_sub(self.buffer.len()));
+    }
+
+    /// The memory that [`Framer::reserve_longest`] allocates.
+    pub const fn longest_bytes(read_bytes: usize) -> usize {
+        LINE_BYTES_MAX + START_BYTES_MAX + read_bytes
+    }
+
+    /// What the stream begins with. Call it before the first message is taken.
+    pub fn opening(&self) -> Opening {
+        opening_of(self.pending())
+    }
+
     /// The next message that is known to be complete.
     pub fn next_message(&mut self) -> Option<&[u8]> {
         let (skipped, length) = match self.next_start() {
@@ -70,6 +97,20 @@ impl Framer {
         let is_counted = matches!(self.next_start(), Start::Counted { .. });
         (pending.ends_with(b"\n") && !is_counted).then_some(())?;
         self.take(0, pending.len())
+    }
+
+    /// Ends a message that takes too long, and returns what there is of it. Its rest becomes the next message.
+    pub fn cut(&mut self) -> &[u8] {
+        match self.next_start() {
+            // These few bytes may be the length of a message.
+            Start::Unknown => return &[],
+            Start::Counted { prefix_bytes, bytes } => {
+                self.counted_rest = bytes.saturating_sub(self.pending().len() - prefix_bytes);
+                return self.take(prefix_bytes, self.pending().len() - prefix_bytes).unwrap_or_default();
+            }
+            Start::Priority | Start::Other => {}
+        }
+        self.rest()
     }
 
     /// All that is left when the stream has ended.
@@ -114,6 +155,16 @@ impl Framer {
         }
         self.searched = window.len();
         (window.len() == LINE_BYTES_MAX).then_some(LINE_BYTES_MAX)
+    }
+}
+
+/// A few line breaks may come first, with which some senders probe a connection.
+pub(super) fn opening_of(bytes: &[u8]) -> Opening {
+    let blanks = bytes.iter().take(START_BYTES_MAX).take_while(|byte| matches!(byte, b'\n' | b'\r')).count();
+    match start_of(bytes.split_at(blanks).1) {
+        Start::Counted { .. } | Start::Priority => Opening::Syslog,
+        Start::Other => Opening::Other,
+        Start::Unknown => Opening::Unknown,
     }
 }
 

@@ -1,12 +1,15 @@
 use super::*;
 use crate::limits::LINE_BYTES_MAX;
 use crate::tests::translated::{builder, logs, with_ids};
+use model::Zone;
 use proptest::prelude::*;
 
 #[track_caller]
 fn check_in(zone: SenderZone, frame: &str, want: &str) {
     let mut out = builder();
-    write(with_ids(frame).as_bytes(), "10.0.0.9", zone, &mut out);
+    let mut batch = MessageBatch::default();
+    batch.push(with_ids(frame).as_bytes(), [10, 0, 0, 9].into());
+    batch.translate(&SenderZones::new(zone), &mut out).unwrap();
     let shown = logs(out).concat().replace("host.name=", "");
     assert_eq!(shown.replace("syslog.facility=user ", "").replace(" {syslog.facility=user}", ""), want);
 }
@@ -28,8 +31,51 @@ fn the_old_format_is_read_as_senders_write_it() {
         "2026-12-31T23:59:00Z fatal {haproxy 10.0.0.9} no server {process.pid:17}",
     );
     check("<11>Jan 15 07:59:00 web-1 cart[7] failed", "07:59:00Z error {cart web-1} failed {process.pid:7}");
-    check("<11>Jan 15 07:59:00 web-1 cart payment: declined", "07:59:00Z error {cart web-1} payment: declined");
+    check("<11>Jan 15 07:59:00 web-1 cart payment: declined", "07:59:00Z error {cart web-1} cart payment: declined");
     check("<11>2027-01-15T16:59:00.25+09:00 web-1 cart: a", "07:59:00.250Z error {cart web-1} a");
+}
+
+#[test]
+fn a_word_that_may_begin_the_text_stays_in_the_text() {
+    for (header, want) in [
+        ("payment failed for order 7", "{syslog 10.0.0.9} payment failed for order 7"),
+        ("web-1 Connection refused by peer", "{syslog web-1} Connection refused by peer"),
+        ("web-1 ERROR: no card", "{syslog web-1} ERROR: no card"),
+        (r#"web-1 {"order": 7}"#, r#"{syslog web-1} {"order": 7}"#),
+        ("core-1 %%01IFNET/4/LINK_STATE(l)[3]: down", "{syslog core-1} %%01IFNET/4/LINK_STATE(l)[3]: down"),
+        ("%LINK-3-UPDOWN: down", "{syslog 10.0.0.9} %LINK-3-UPDOWN: down"),
+    ] {
+        check(&format!("<11>Jan 15 07:59:00 {header}"), &format!("07:59:00Z error {want}"));
+    }
+}
+
+#[test]
+fn only_a_priority_opens_syslog() {
+    for start in ["<11>a", "\r\n<191>1 -", "12 <1>"] {
+        assert!(is_message(start.as_bytes()), "{start}");
+    }
+    for start in ["PUT / HTTP/1.1", "PRI * HTTP/2.0", "*1\r\n$4", "SSH-2.0", "\x16\x03\x01", "<html>", "a:1|c", "<1"] {
+        assert!(!is_message(start.as_bytes()), "{start}");
+    }
+    assert_eq!(framing::opening_of(&[b'\n'; 15]), Opening::Other);
+}
+
+#[test]
+fn the_stream_goes_on_after_a_message_is_cut() {
+    for stream in [&b"12 <11>a\n<12>bc6 <13>de"[..], b"<11>abcdefgh\n<13>de"] {
+        for cut_at in 0..stream.len() - 9 {
+            let (before, after) = stream.split_at(cut_at);
+            let mut framer = Framer::default();
+            framer.push(before);
+            assert_eq!(framer.next_message(), None);
+            let mut first = framer.cut().to_vec();
+            framer.push(after);
+            first.extend(framer.next_message().unwrap());
+            assert!(first.starts_with(b"<11>a") && (12..=13).contains(&first.len()), "{}", first.escape_ascii());
+            let last = framer.next_message().map(<[u8]>::to_vec);
+            assert_eq!(last.unwrap_or_else(|| framer.rest().to_vec()), b"<13>de");
+        }
+    }
 }
 
 #[test]
@@ -56,10 +102,13 @@ fn the_new_format_keeps_its_structured_data() {
 
 #[test]
 fn a_line_outranks_the_priority_that_everything_gets() {
-    check(r#"<14>{"level":"error"}"#, r#"error {syslog 10.0.0.9} {"level":"error"}"#);
+    check(
+        r#"<14>{"level":"error"}"#,
+        r#"error {syslog 10.0.0.9} {"level":"error"} {syslog.severity=info syslog.facility=user}"#,
+    );
     check(r#"<12>{"level":"error"}"#, r#"warn {syslog 10.0.0.9} {"level":"error"}"#);
     let line = r#"10.0.0.7:5000 [15/Jan/2027:07:59:00.123] in web/<NOSRV> 0/-1/-1/-1/3 503 217 - - SC-- 1/1/0/0/0 0/0 "GET /a?b HTTP/1.1""#;
-    let fields = "status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \
+    let fields = "syslog.severity=info status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \
         frontend=in backend=web server=<NOSRV> termination_state=SC-- syslog.facility=local0";
     check(&format!("<134>{line}"), &format!("error {{syslog 10.0.0.9}} {line} {{{fields}}}"));
 }

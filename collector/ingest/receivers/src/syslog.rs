@@ -5,18 +5,22 @@
 //!
 //! Always true:
 //! - under overload a connection is not read, so its sender keeps the messages;
-//! - a message that was read and cannot be admitted is counted as dropped.
+//! - a message that was read and cannot be admitted is counted as dropped;
+//! - what waits in a listener takes only its own shares of the memory budget, so it cannot stop senders on other ports;
+//! - a connection or a datagram that does not begin like syslog is refused. Any web page can make a browser send to this machine.
 //!
 //! Start at [`SyslogListener::serve`].
 
 mod tcp;
 mod udp;
 
-use crate::limits::{ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SYSLOG_BATCH_BYTES, SYSLOG_LINGER, UDP_BUFFER_BYTES};
+use crate::limits::{
+    ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SYSLOG_BATCH_BYTES, SYSLOG_LINGER, SYSLOG_SHARE_OF_BUDGET, UDP_BUFFER_BYTES,
+};
 use crate::receiver::{ReceiveError, Receiver};
-use crate::translated::Translated;
-use basics::{TenantId, TenantName};
-use codecs::syslog::SenderZone;
+use crate::translated::{Translated, translate_within};
+use basics::{MemoryBudget, Reservation, TenantId, TenantName, Timestamp};
+use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
 use codecs::translation::RequestBuilder;
 use model::IpRange;
 use pipeline::{Protocol, RefusedRequest, Telemetry};
@@ -29,6 +33,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use tokio::net::UdpSocket;
 use tokio::time::Instant;
+
+/// The reservation of a batch grows by this much at a time.
+const MEMORY_STEP_BYTES: usize = 4 * 1024;
 
 /// How messages arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,7 +57,7 @@ pub struct SyslogSettings {
     pub transport: SyslogTransport,
     /// The tenant of senders without a certificate.
     pub tenant: TenantName,
-    /// The senders besides this machine that need no certificate.
+    /// The senders that need no certificate. If it is empty, a listener on a loopback address admits this machine.
     pub allowed: Vec<IpRange>,
     /// The zone of times that name none.
     pub zone: SenderZone,
@@ -75,14 +82,24 @@ struct Context {
     /// The listener, as refused requests show it.
     name: String,
     settings: SyslogSettings,
+    /// Only this machine can reach the listener, and no list restricts it further.
+    admits_all: bool,
     auth: Arc<Auth>,
     receiver: Receiver,
     shutdown: Shutdown,
+    zones: SenderZones,
+    /// The listener's memory for batches, and for long messages that are unfinished. A connection that waits for the first may
+    /// hold some of the second, but never the other way round.
+    batch_memory: MemoryBudget,
+    message_memory: MemoryBudget,
 }
 
 /// Messages that are admitted together.
 struct Batch {
-    records: RequestBuilder,
+    messages: MessageBatch,
+    memory: Reservation,
+    /// When its first message arrived.
+    received_at: Timestamp,
     due: Instant,
 }
 
@@ -114,8 +131,20 @@ impl SyslogListener {
     /// Receives messages until the shutdown, and then admits those that have arrived.
     pub async fn serve(self, receiver: Receiver, shutdown: Shutdown) {
         let name = self.to_string();
-        let SyslogListener { socket, settings, auth, server, .. } = self;
-        let context = Arc::new(Context { name, settings, auth, receiver, shutdown });
+        let SyslogListener { socket, address, settings, auth, server } = self;
+        let budget = receiver.budget().clone();
+        let share_bytes = budget.limit_bytes() / SYSLOG_SHARE_OF_BUDGET;
+        let context = Arc::new(Context {
+            name,
+            admits_all: settings.allowed.is_empty() && address.ip().to_canonical().is_loopback(),
+            zones: SenderZones::new(settings.zone),
+            settings,
+            auth,
+            receiver,
+            shutdown,
+            batch_memory: budget.share(share_bytes),
+            message_memory: budget.share(share_bytes),
+        });
         match socket {
             Socket::Udp(socket) => udp::serve(socket, &context).await,
             Socket::Tcp(listener) => tcp::serve(listener, &server.for_port(), &context).await,
@@ -144,9 +173,10 @@ impl Context {
     /// Tells whether a sender without a certificate is admitted, and lists one that is not.
     fn admits(&self, peer: IpAddr) -> bool {
         let peer = peer.to_canonical();
-        let is_allowed = peer.is_loopback() || self.settings.allowed.iter().any(|range| range.contains(peer));
+        // Behind a sidecar or a local proxy every sender has a loopback address, so that alone proves nothing.
+        let is_allowed = self.admits_all || self.settings.allowed.iter().any(|range| range.contains(peer));
         if !is_allowed {
-            self.note_refused(peer, "not_allowed", "this address may not send syslog messages".to_owned());
+            self.note_refused(peer, "not_allowed", "this address is not in the listener's `allow`".to_owned());
         }
         is_allowed
     }
@@ -157,11 +187,38 @@ impl Context {
         self.receiver.shared.note_refused(&self.settings.tenant, request);
     }
 
-    /// Adds a message to a batch, which it begins if there is none.
-    fn add(&self, message: &[u8], peer: &str, batch: &mut Option<Batch>) {
-        let now = || self.receiver.shared.ingest(Telemetry::Logs).now();
-        let new = || Batch { records: RequestBuilder::of_stream(now()), due: Instant::now() + SYSLOG_LINGER };
-        codecs::syslog::write(message, peer, self.settings.zone, &mut batch.get_or_insert_with(new).records);
+    /// Lists a sender whose first bytes are not those of a syslog message.
+    fn note_other_protocol(&self, peer: IpAddr, start: &[u8]) {
+        let first_line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let message = if first_line.windows(" HTTP/".len()).any(|word| word == b" HTTP/") {
+            "the sender speaks HTTP, but this listener expects syslog"
+        } else if start.starts_with(b"\x16\x03") {
+            "the sender speaks TLS, but this listener expects plain syslog"
+        } else {
+            "the sender does not speak syslog; a message must begin with a priority such as <14>"
+        };
+        self.note_refused(peer, "other_protocol", message.to_owned());
+    }
+
+    /// Adds a message to a batch, which it begins if there is none. Returns false if the listener has no memory for it.
+    fn try_add(&self, message: &[u8], peer: IpAddr, batch: &mut Option<Batch>) -> bool {
+        if batch.is_none() {
+            *batch = self.batch_memory.try_reserve(0).map(|memory| Batch {
+                messages: MessageBatch::default(),
+                memory,
+                received_at: self.receiver.shared.ingest(Telemetry::Logs).now(),
+                due: Instant::now() + SYSLOG_LINGER,
+            });
+        }
+        let Some(Batch { messages, memory, .. }) = batch else { return false };
+        // Steps save most messages a visit to the budget. The longest message must fit into the smallest share too.
+        let needed_bytes = messages.memory_bytes_with(message).next_multiple_of(MEMORY_STEP_BYTES) as u64;
+        if !memory.try_grow_to(needed_bytes.min(self.batch_memory.limit_bytes())) {
+            batch.take_if(|batch| batch.messages.message_count() == 0);
+            return false;
+        }
+        messages.push(message, peer.to_canonical());
+        true
     }
 
     /// Repeats an attempt after retryable errors, until the shutdown.
@@ -187,24 +244,34 @@ impl Context {
         found.inspect_err(refused).ok().map(|(_, tenant)| tenant)
     }
 
-    /// Admits a batch, however long that takes.
-    async fn admit(&self, Batch { records, .. }: Batch, sender: (&Caller, TenantId)) {
-        let (shared, count) = (&self.receiver.shared, records.record_count());
-        let message = bytes::Bytes::from(records.finish());
-        let attempt = || async {
-            let reserved = shared.allowance(sender.1).body.reserve(message.len() as u64).await;
-            let reservation = reserved.map_err(|error| ReceiveError::Body(error.into()))?;
-            let request = Translated {
-                signal: Telemetry::Logs,
-                protocol: Protocol::Syslog,
-                message: message.clone(),
-                reservation,
-            };
-            shared.attempt(&request, sender, false).await
+    /// Admits a batch, however long that takes. Its memory stays reserved, which limits what a listener has on its way.
+    async fn admit(&self, batch: Batch, sender: (&Caller, TenantId)) {
+        let count = batch.messages.message_count();
+        if count == 0 {
+            return;
+        }
+        let admitted = match self.persist(|| self.translate(&batch, sender.1)).await {
+            Ok(request) => self.persist(|| self.receiver.shared.attempt(&request, sender, false)).await.map(drop),
+            Err(error) => Err(error),
         };
-        if let Err(error) = self.persist(attempt).await {
+        if let Err(error) = admitted {
             self.count_dropped(sender.1, count, &error.message());
         }
+    }
+
+    async fn translate(&self, batch: &Batch, tenant: TenantId) -> Result<Translated, ReceiveError> {
+        let limits = self.receiver.shared.allowance(tenant).body;
+        let mut reservation = limits.reserve(0).await.map_err(|error| ReceiveError::Body(error.into()))?;
+        let translated = translate_within(
+            &limits,
+            &mut reservation,
+            batch.messages.translated_bytes(),
+            || RequestBuilder::of_stream(batch.received_at),
+            |out| batch.messages.translate(&self.zones, out),
+        );
+        let ((), message) = translated.await.map_err(ReceiveError::Body)?;
+        reservation.shrink_to(message.capacity() as u64);
+        Ok(Translated { signal: Telemetry::Logs, protocol: Protocol::Syslog, message: message.into(), reservation })
     }
 
     fn count_dropped(&self, tenant: TenantId, dropped: usize, reason: &str) {
@@ -215,7 +282,17 @@ impl Context {
 }
 
 impl Batch {
+    fn is_full(&self) -> bool {
+        self.messages.translated_bytes() >= SYSLOG_BATCH_BYTES
+    }
+
     fn is_ready(&self) -> bool {
-        self.records.bytes() >= SYSLOG_BATCH_BYTES || Instant::now() >= self.due
+        self.is_full() || Instant::now() >= self.due
+    }
+
+    /// Releases the memory that was reserved for its growth.
+    fn close(mut self) -> Batch {
+        self.memory.shrink_to(self.messages.memory_bytes() as u64);
+        self
     }
 }

@@ -1,10 +1,12 @@
 //! Syslog over TCP, with or without TLS.
 
 use super::{Batch, Context};
-use crate::limits::{HANDSHAKE_TIMEOUT, SYSLOG_DRAIN, SYSLOG_LINGER, SYSLOG_READ_BYTES};
-use crate::receiver::ReceiveError;
-use basics::TenantId;
-use codecs::syslog::Framer;
+use crate::limits::{
+    ATTEMPT_PAUSE_MIN, HANDSHAKE_TIMEOUT, SYSLOG_DRAIN, SYSLOG_LINGER, SYSLOG_MESSAGE_TIMEOUT, SYSLOG_READ_BYTES,
+    SYSLOG_SHORT_MESSAGE_BYTES,
+};
+use basics::{Reservation, TenantId};
+use codecs::syslog::{Framer, Opening};
 use service::server::Arrival;
 use service::tls::Tls;
 use service::{Activity, Caller, ConnectionInfo, ConnectionSlot, Listener, Server};
@@ -13,11 +15,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until, timeout};
-
-/// How a connection begins that is not syslog. Any web page can make a browser send a request to this machine.
-const OTHER_PROTOCOLS: [(&[u8], &str); 4] =
-    [(b"POST /", "HTTP"), (b"GET /", "HTTP"), (b"OPTIONS /", "HTTP"), (b"\x16\x03", "TLS")];
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 type Stream = Box<dyn AsyncRead + Unpin + Send>;
 
@@ -45,9 +43,7 @@ pub(super) async fn serve(mut listener: Listener, server: &Server, context: &Arc
                 && let Some(tenant) = context.tenant_of(&caller).await
             {
                 slot.note_tenant(&caller.tenant);
-                Connection { context: &context, caller, tenant, framer: Framer::default(), batch: None }
-                    .read(stream, &slot)
-                    .await;
+                Connection::new(Batcher { context: &context, caller, tenant, batch: None }).read(stream, &slot).await;
             }
         });
     }
@@ -78,81 +74,179 @@ async fn identify(
 }
 
 struct Connection<'c> {
+    batcher: Batcher<'c>,
+    framer: Framer,
+    /// Its first bytes were those of syslog.
+    is_syslog: bool,
+    /// Covers the framer while a long message is unfinished.
+    long_message: Option<Reservation>,
+    /// When the unfinished message is stored as it is.
+    cut_at: Option<Instant>,
+    /// When the sender counts as pausing.
+    pause_at: Option<Instant>,
+}
+
+/// Collects and admits the complete messages of a connection.
+struct Batcher<'c> {
     context: &'c Context,
     caller: Caller,
     tenant: TenantId,
-    framer: Framer,
     batch: Option<Batch>,
 }
 
-impl Connection<'_> {
+impl<'c> Connection<'c> {
+    fn new(batcher: Batcher<'c>) -> Connection<'c> {
+        let framer = Framer::default();
+        Connection { batcher, framer, is_syslog: false, long_message: None, cut_at: None, pause_at: None }
+    }
+
     async fn read(mut self, mut stream: Stream, slot: &ConnectionSlot) {
-        let (context, peer) = (self.context, self.caller.peer.ip().to_canonical().to_string());
-        let limits = context.receiver.shared.allowance(self.tenant).body;
+        let context = self.batcher.context;
         let mut buffer = vec![0; SYSLOG_READ_BYTES];
-        let (mut reservation, mut pause_at, mut end, mut is_first) = (None, None, None::<Instant>, true);
+        let mut end = None;
         while end.is_none_or(|end| Instant::now() < end) {
-            let due = self.batch.iter().map(|batch| batch.due).chain(pause_at).min();
+            let may_read = self.reserve_for_read();
+            if !may_read {
+                // It is we who pause, and then ask for memory again.
+                self.pause_at = None;
+            }
+            let retry_at = (!may_read).then(|| Instant::now() + ATTEMPT_PAUSE_MIN);
+            let batch_due = self.batcher.batch.as_ref().map(|batch| batch.due);
+            let due = [batch_due, self.pause_at, self.cut_at, retry_at].into_iter().flatten().min();
             tokio::select! {
                 biased;
                 () = context.shutdown.requested(), if end.is_none() => {
-                    (end, pause_at) = (Some(Instant::now() + SYSLOG_DRAIN), Some(Instant::now() + SYSLOG_LINGER));
+                    end = Some(Instant::now() + SYSLOG_DRAIN);
+                    self.pause_at = Some(Instant::now() + SYSLOG_LINGER);
                 }
-                read = stream.read(&mut buffer) => {
-                    let Some(bytes) = read.ok().filter(|length| *length > 0).map(|length| &buffer[..length]) else { break };
-                    if std::mem::take(&mut is_first) && self.refuses_other_protocol(bytes) {
-                        return;
-                    }
+                read = stream.read(&mut buffer), if may_read => {
+                    let Ok(length @ 1..) = read else { break };
                     slot.note(Activity::Working);
-                    self.framer.push(bytes);
-                    while let Some(message) = self.framer.next_message() {
-                        context.add(message, &peer, &mut self.batch);
+                    self.framer.push(&buffer[..length]);
+                    if self.is_other_protocol() {
+                        break;
                     }
-                    pause_at = Some(Instant::now() + SYSLOG_LINGER);
+                    self.take_messages().await;
                 }
                 () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
-                    if pause_at.take_if(|at| *at <= Instant::now()).is_some() {
+                    if self.pause_at.take_if(|at| *at <= Instant::now()).is_some() {
                         if end.is_some() {
                             break;
                         }
-                        self.framer.after_pause().into_iter().for_each(|message| context.add(message, &peer, &mut self.batch));
-                        self.framer.shrink();
-                        self.batch.iter_mut().for_each(|batch| batch.due = Instant::now());
+                        self.note_pause().await;
                     }
                 }
                 () = slot.evicted() => break,
             }
-            // What is held is reserved before more is read. Without memory, the batch is admitted first.
-            let held =
-                (self.framer.pending().len() + self.batch.as_ref().map_or(0, |batch| batch.records.bytes())) as u64;
-            drop(reservation.take());
-            reservation = limits.budget.try_reserve(2 * held);
-            if let Some(batch) = self.batch.take_if(|batch| batch.is_ready() || reservation.is_none()) {
-                reservation = None;
-                context.admit(batch, (&self.caller, self.tenant)).await;
-            }
-            if reservation.is_none() {
-                let bytes = 2 * self.framer.pending().len() as u64;
-                let reserve =
-                    || async { limits.reserve(bytes).await.map_err(|error| ReceiveError::Body(error.into())) };
-                reservation = context.persist(reserve).await.ok();
-            }
-            if self.batch.is_none() && pause_at.is_none() {
+            self.meet_deadlines().await;
+            if self.batcher.batch.is_none() && self.pause_at.is_none() {
                 slot.note(if self.framer.pending().is_empty() { Activity::Resting } else { Activity::Stalled });
             }
         }
-        context.add(self.framer.rest(), &peer, &mut self.batch);
-        if let Some(batch) = self.batch {
-            context.admit(batch, (&self.caller, self.tenant)).await;
+        if self.is_syslog {
+            self.batcher.add(self.framer.rest()).await;
+            self.batcher.admit().await;
+        } else if !self.framer.pending().trim_ascii().is_empty() {
+            context.note_other_protocol(self.batcher.caller.peer.ip(), self.framer.pending());
         }
     }
 
-    fn refuses_other_protocol(&self, first_bytes: &[u8]) -> bool {
-        let other = OTHER_PROTOCOLS.iter().find(|(start, _)| first_bytes.starts_with(start));
-        let refuse = |(_, name): &&(_, &str)| {
-            let message = format!("the sender speaks {name}, but this listener expects plain syslog");
-            self.context.note_refused(self.caller.peer.ip(), "other_protocol", message);
-        };
-        other.inspect(refuse).is_some()
+    /// Tells whether there is memory for another read.
+    ///
+    /// A long message reserves for the longest one at once. If it grew in steps, many could each hold a part, and none could end.
+    fn reserve_for_read(&mut self) -> bool {
+        if self.framer.pending().len() <= SYSLOG_SHORT_MESSAGE_BYTES {
+            if self.long_message.is_some() {
+                self.framer.shrink();
+                self.long_message = None;
+            }
+            return true;
+        }
+        if self.long_message.is_none() {
+            let memory = &self.batcher.context.message_memory;
+            let bytes = Framer::longest_bytes(SYSLOG_READ_BYTES) as u64;
+            self.long_message = memory.try_reserve(bytes.min(memory.limit_bytes()));
+            if self.long_message.is_none() {
+                return false;
+            }
+            self.framer.reserve_longest(SYSLOG_READ_BYTES);
+        }
+        true
+    }
+
+    fn is_other_protocol(&mut self) -> bool {
+        if self.is_syslog {
+            return false;
+        }
+        let opening = self.framer.opening();
+        self.is_syslog = opening == Opening::Syslog;
+        opening == Opening::Other
+    }
+
+    async fn take_messages(&mut self) {
+        if !self.is_syslog {
+            return;
+        }
+        while let Some(message) = self.framer.next_message() {
+            self.batcher.add(message).await;
+            self.cut_at = None;
+        }
+        let now = Instant::now();
+        if !self.framer.pending().is_empty() {
+            self.cut_at.get_or_insert(now + SYSLOG_MESSAGE_TIMEOUT);
+        }
+        self.pause_at = Some(now + SYSLOG_LINGER);
+    }
+
+    /// A sender that pauses after a line break has ended its message.
+    async fn note_pause(&mut self) {
+        if let Some(message) = self.framer.after_pause() {
+            self.batcher.add(message).await;
+            self.cut_at = None;
+        }
+        if self.long_message.is_none() {
+            self.framer.shrink();
+        }
+        if let Some(batch) = &mut self.batcher.batch {
+            batch.due = Instant::now();
+        }
+    }
+
+    async fn meet_deadlines(&mut self) {
+        if self.cut_at.take_if(|at| *at <= Instant::now()).is_some() {
+            self.batcher.add(self.framer.cut()).await;
+            self.framer.shrink();
+        }
+        if self.batcher.batch.as_ref().is_some_and(Batch::is_ready) {
+            // The sender is not read meanwhile, so this time does not count against its message.
+            let began = Instant::now();
+            self.batcher.admit().await;
+            self.cut_at = self.cut_at.map(|at| at + began.elapsed());
+        }
+    }
+}
+
+impl Batcher<'_> {
+    /// Adds a message, and waits for memory if it must. Its own batch is admitted first, so that it holds none while it waits.
+    async fn add(&mut self, message: &[u8]) {
+        if self.batch.as_ref().is_some_and(Batch::is_full) {
+            self.admit().await;
+        }
+        while !self.context.try_add(message, self.caller.peer.ip(), &mut self.batch) {
+            if self.batch.is_some() {
+                self.admit().await;
+            } else if self.context.shutdown.is_requested() && self.context.batch_memory.used_bytes() == 0 {
+                // No other batch of this listener will free any.
+                return self.context.count_dropped(self.tenant, 1, "the memory budget is exhausted");
+            } else {
+                sleep(ATTEMPT_PAUSE_MIN).await;
+            }
+        }
+    }
+
+    async fn admit(&mut self) {
+        if let Some(batch) = self.batch.take() {
+            self.context.admit(batch.close(), (&self.caller, self.tenant)).await;
+        }
     }
 }
