@@ -95,8 +95,10 @@ impl Bound {
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
         let web_front = web_front(&handlers.web, environment);
         let otlp = |listener, name, task| {
-            let app =
-                OtlpApp { receiver: handlers.otlp.clone(), metrics: RequestMetrics::new(&environment.registry, name) };
+            let app = OtlpApp {
+                receiver: handlers.otlp.for_listener(),
+                metrics: RequestMetrics::new(&environment.registry, name),
+            };
             listeners.otlp.serve(task, listener, server.clone(), otlp_front.clone(), app);
         };
         otlp(self.otlp_grpc, "otlp_grpc", "OTLP gRPC listener");

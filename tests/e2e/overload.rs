@@ -166,6 +166,12 @@ fn a_full_log_refuses_with_a_hint_and_stays_searchable() {
 
 mod suite_limits {
     use super::*;
+    use crate::endings::start_ready;
+    use crate::ways_in::{found, syslog_addresses};
+    use std::io::Read;
+    use std::net::{SocketAddr, TcpStream};
+
+    const BUDGET_KIB: u64 = 256 * 1024;
 
     #[test]
     fn a_small_gzip_body_of_two_million_empty_records_is_too_large() {
@@ -178,6 +184,90 @@ mod suite_limits {
     fn a_gzip_bomb_is_too_large() {
         let body = gzip(&vec![0; 256 << 20]);
         check_hurtful(413, &[("content-encoding", "gzip")], &body, 2 * BODY_KIB_MAX + GROWTH_KIB_MAX);
+    }
+
+    fn start_with_budget(dir: &std::path::Path, collector_yaml: &str) -> OutriggerProcess {
+        let more_yaml = format!("memory: {{ budget: {}MiB }}\n", BUDGET_KIB / 1024);
+        start_ready(&ProcessPlan { more_yaml, collector_yaml: collector_yaml.to_owned(), ..ProcessPlan::in_dir(dir) })
+    }
+
+    #[test]
+    fn a_small_request_that_grows_while_it_is_decoded_stays_within_the_budget() {
+        let members = vec![r#"\"\":1"#; 500].join(",");
+        let annotation = format!(r#"{{"value":"{{\"e\":{{\"{}\":{{{members}}}}}}}"}}"#, "k".repeat(126));
+        let span = |annotations: usize| {
+            format!(r#"{{"id":"1","annotations":[{}]}}"#, vec![&*annotation; annotations].join(","))
+        };
+        let resource_without_records = field(1, &[0x0a, 0x00].repeat(8_000_000));
+        let unused_resource = [field(1, &resource_without_records), empty_records(1)].concat();
+        let dir = tempfile::tempdir().unwrap();
+        let process = start_with_budget(dir.path(), "");
+        for (path, content_type, body, status) in [
+            ("/api/v2/spans", "application/json", format!("[{}]", span(4_000)).into_bytes(), 400),
+            ("/api/v2/spans", "application/json", format!("[{}]", vec![span(10); 400].join(",")).into_bytes(), 413),
+            ("/v1/logs", "application/x-protobuf", unused_resource, 200),
+        ] {
+            let headers = [("content-type", content_type), ("content-encoding", "gzip")];
+            let body = gzip(&body);
+            let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+            let response = connection.request("POST", path, &headers, &body).unwrap();
+            balanced(&process);
+            let peak = status_kib(&process, "VmHWM:");
+            assert!(peak <= BUDGET_KIB, "{path}: {peak} KiB were resident");
+            assert_eq!(response.status, status, "{path}: {}", response.text());
+        }
+        stopped_cleanly(process);
+    }
+
+    /// Opens connections that each send `start`, as far as it is read, and then wait.
+    fn stalled_connections(at: SocketAddr, count: usize, start: &[u8]) -> Vec<TcpStream> {
+        let stall = |_| {
+            let mut stream = TcpStream::connect(at).unwrap();
+            stream.set_write_timeout(Some(Duration::from_millis(100))).unwrap();
+            basics::ignore_error(stream.write_all(start), "a listener without memory stops reading");
+            stream
+        };
+        (0..count).map(stall).collect()
+    }
+
+    #[test]
+    fn unfinished_syslog_messages_stop_no_other_sender_and_are_stored_in_the_end() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start_with_budget(dir.path(), "  syslog: [{ protocol: tcp, listen: '127.0.0.1:0' }]\n");
+        let syslog = syslog_addresses(&process)[0];
+        let stalled = stalled_connections(syslog, 250, format!("<11>begun {}", "x ".repeat(250_000)).as_bytes());
+        let response = send(&process, &[], &LogLoad::new("good", 1, start_time()).request(10_000).body);
+        assert_eq!(response.status, 200, "{}", response.text());
+        TcpStream::connect(syslog).unwrap().write_all(b"<14>ordinary\n").unwrap();
+        found(&process, "ordinary", 1);
+        eventually("every begun message is stored", || balanced(&process).stored >= 10_000 + 1 + 250);
+        drop(stalled);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn unfinished_bodies_on_one_port_leave_memory_for_the_others() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start_with_budget(dir.path(), "");
+        let head = "POST /api/v2/spans HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1000000\r\n\r\n";
+        let stalled = stalled_connections(process.web, 220, &[head.as_bytes(), &[b' '; 999_999]].concat());
+        let response = send(&process, &[], &LogLoad::new("good", 1, start_time()).request(10_000).body);
+        assert_eq!(response.status, 200, "{}", response.text());
+        drop(stalled);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn a_long_cache_request_that_stalls_is_ended() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start_with_budget(dir.path(), "");
+        let mut stream = TcpStream::connect(process.cache_resp()).unwrap();
+        stream.write_all(&[&b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1000000\r\n"[..], &[b'x'; 900_000]].concat()).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(30) + DEADLINE)).unwrap();
+        let mut reply = String::new();
+        stream.read_to_string(&mut reply).unwrap();
+        assert!(reply.starts_with("-ERR the request did not arrive completely"), "{reply}");
+        stopped_cleanly(process);
     }
 
     #[test]

@@ -46,6 +46,22 @@ pub fn measure<T>(work: impl FnOnce() -> T) -> (T, Taken) {
     (result, taken)
 }
 
+/// Runs `work`, which announces its reservation whenever that changes. Returns the most that it held beyond the reservation of the moment.
+pub fn overdraft_bytes(work: impl FnOnce(&mut dyn FnMut(u64))) -> u64 {
+    let before = HELD.get();
+    PEAK.set(before);
+    let mut reserved_bytes = 0;
+    let mut worst_bytes = 0;
+    let mut reserve = |bytes: u64| {
+        let peak_bytes = u64::try_from(PEAK.replace(HELD.get()) - before).unwrap_or(0);
+        worst_bytes = peak_bytes.saturating_sub(reserved_bytes).max(worst_bytes);
+        reserved_bytes = bytes;
+    };
+    work(&mut reserve);
+    reserve(0);
+    worst_bytes
+}
+
 fn note(added: usize, removed: usize) {
     // A length beyond 63 bits cannot be allocated; and a thread that is going away has no counters any more.
     let change = i64::try_from(added).unwrap_or(i64::MAX) - i64::try_from(removed).unwrap_or(i64::MAX);

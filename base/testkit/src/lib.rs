@@ -5,6 +5,7 @@
 
 pub mod allocation;
 pub mod decoded_records;
+pub mod decoder_memory;
 pub mod fuzz_corpus;
 pub mod generate;
 pub mod naive;

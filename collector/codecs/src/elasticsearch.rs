@@ -8,6 +8,7 @@
 use crate::CodecError;
 use crate::limits::{INDEX_BYTES_MAX, RECORDS_MAX};
 use crate::protobuf::text;
+use crate::service_name;
 use crate::translation::RequestBuilder;
 use crate::translation::document::Document;
 use model::{Zone, json};
@@ -52,8 +53,7 @@ pub struct Item {
 /// # Errors
 /// When the body does not begin with an action, has too many items, or grows beyond the builder's limit.
 pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<Vec<Item>, CodecError> {
-    out.expect_bytes(body.len());
-    let body = text::lossy(body);
+    let body = text_of(body, out)?;
     let mut lines = lines_of(&body).peekable();
     let (mut items, mut previous) = (Vec::new(), None);
     while let Some(line) = lines.next() {
@@ -68,13 +68,15 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<V
         };
         let document = document.filter(|_| action != Action::Update);
         if let Some(document) = document {
-            write(document, &own_index.map_or(Cow::Borrowed(index), json::unescaped), out);
+            // An escape has at most six bytes for each byte of its value.
+            let own_index = own_index.map(|written| json::unescaped(cut(written, 6 * INDEX_BYTES_MAX)));
+            write(document, own_index.as_deref().unwrap_or(index), out)?;
         }
         items.push(Item { action, is_record: document.is_some() });
         if items.len() > RECORDS_MAX as usize {
             return Err(CodecError::TooManyRecords { limit: RECORDS_MAX });
         }
-        out.check_size()?;
+        out.keep(3 * size_of::<Item>())?;
     }
     if items.is_empty() { Err(CodecError::OtherProtocol(NO_ACTION)) } else { Ok(items) }
 }
@@ -84,11 +86,26 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<V
 /// # Errors
 /// When the body is empty, or grows beyond the builder's limit.
 pub fn from_document(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
-    match text::lossy(body).trim() {
-        "" => return Err(CodecError::OtherProtocol("the request has no document")),
+    match text_of(body, out)?.trim() {
+        "" => Err(CodecError::OtherProtocol("the request has no document")),
         document => write(document, index, out),
     }
-    out.check_size()
+}
+
+/// The body as text. It is copied only if it is not UTF-8.
+fn text_of<'b>(body: &'b [u8], out: &mut RequestBuilder) -> Result<Cow<'b, str>, CodecError> {
+    if let Some(text) = text::checked(body) {
+        return Ok(Cow::Borrowed(text));
+    }
+    let length = text::lossy_length(body);
+    out.hold(length)?;
+    let mut copy = String::with_capacity(length);
+    text::push_lossy(body, &mut copy);
+    Ok(Cow::Owned(copy))
+}
+
+fn cut(text: &str, bytes_max: usize) -> &str {
+    text.split_at(text.floor_char_boundary(bytes_max)).0
 }
 
 /// The lines that are not blank.
@@ -113,22 +130,16 @@ fn action_of(line: &str) -> Option<(Action, Option<&str>)> {
     found
 }
 
-fn write(document: &str, index: &str, out: &mut RequestBuilder) {
-    let (index, _) = index.split_at(index.floor_char_boundary(INDEX_BYTES_MAX));
+fn write(document: &str, index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
+    let index = cut(index, INDEX_BYTES_MAX);
     let document = Document::read(document);
+    out.reserve_scratch(document.scratch_bytes())?;
     out.resource(|resource| {
-        document.describe(without_date(index), resource);
+        document.describe(service_name::from_index(index), resource);
         resource.text("elasticsearch.index", index);
     });
     document.write(document.time(Zone::Utc), out);
-}
-
-/// `shop` for `shop-2026.12.29`, and `filebeat` for `filebeat-9.1.0`.
-fn without_date(index: &str) -> &str {
-    let name = index.trim_end_matches(|last: char| last.is_ascii_digit() || matches!(last, '.' | '-' | '_'));
-    let suffix = index.get(name.len()..).unwrap_or("");
-    let date = suffix.find(['-', '_', '.']).filter(|start| suffix.len() - start > 4 && !name.is_empty());
-    date.and_then(|start| index.get(..name.len() + start)).unwrap_or(index)
+    out.check_size()
 }
 
 #[cfg(test)]

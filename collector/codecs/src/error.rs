@@ -41,6 +41,14 @@ pub enum CodecError {
         /// The limit in bytes.
         limit_bytes: u64,
     },
+    /// The request of another protocol is small enough as it was sent, but not in the form of OTLP.
+    #[error(
+        "request takes more than {limit_bytes} bytes once it is translated; send smaller batches or smaller records"
+    )]
+    TranslationTooLarge {
+        /// The limit in bytes.
+        limit_bytes: u64,
+    },
     /// The body is not what its Content-Encoding or grpc-encoding says.
     #[error("cannot decompress the request as {coding}: {problem}")]
     Compression {
@@ -101,7 +109,8 @@ impl CodecError {
             | CodecError::TooManyRecords { .. }
             | CodecError::TooManyEnvelopes { .. }
             | CodecError::TooManySymbols { .. }
-            | CodecError::TooMuchMemory { .. } => ErrorClass::TooLarge,
+            | CodecError::TooMuchMemory { .. }
+            | CodecError::TranslationTooLarge { .. } => ErrorClass::TooLarge,
             CodecError::Compression { .. }
             | CodecError::Protobuf(_)
             | CodecError::NoLogs(_)
@@ -127,6 +136,7 @@ impl CodecError {
             | CodecError::TooManyEnvelopes { .. }
             | CodecError::TooManySymbols { .. }
             | CodecError::TooMuchMemory { .. }
+            | CodecError::TranslationTooLarge { .. }
             | CodecError::Compression { .. }
             | CodecError::OtherProtocol(_)
             | CodecError::Protobuf(_) => "",

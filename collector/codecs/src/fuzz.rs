@@ -1,5 +1,9 @@
 //! Entry points for fuzzers: they take any bytes, and panic when an invariant of this crate is broken.
 
+mod memory;
+
+pub use memory::{DECODERS, Decoder, Reserve};
+
 use crate::CodecError;
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
@@ -18,6 +22,7 @@ use model::{PointValue, Signal, Telemetry, ValueKind, Zone};
 use std::sync::LazyLock;
 
 const RECEIVED: Timestamp = Timestamp(1_800_000_000_000_000_000);
+const PEER: core::net::IpAddr = core::net::IpAddr::V4(core::net::Ipv4Addr::LOCALHOST);
 const INFLATED_BYTES_MAX: u64 = 1 << 20;
 
 /// Limits that reject some of what random bytes hold, and not all of it.
@@ -100,15 +105,16 @@ pub fn zipkin(body: &[u8]) {
 /// A stream of syslog messages.
 pub fn syslog(stream: &[u8]) {
     translated(Telemetry::Logs, |out| {
-        let (mut framer, zone) = (syslog::Framer::default(), syslog::SenderZone::Detected(Zone::Utc));
+        let mut framer = syslog::Framer::default();
+        let mut batch = syslog::MessageBatch::default();
         for piece in stream.chunks(37) {
             framer.push(piece);
             while let Some(message) = framer.next_message() {
-                syslog::write(message, "peer", zone, out);
+                batch.push(message, PEER);
             }
         }
-        syslog::write(framer.rest(), "peer", zone, out);
-        Ok(())
+        batch.push(framer.rest(), PEER);
+        batch.translate(&syslog::SenderZones::new(syslog::SenderZone::Detected(Zone::Utc)), out)
     });
 }
 
@@ -137,7 +143,7 @@ pub fn exposition(body: &[u8]) {
 
 /// A translation is sound OTLP with the records that it counted, also once its joined lines are separated.
 fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> Result<(), CodecError>) {
-    let mut out = RequestBuilder::new(RECEIVED, usize::MAX);
+    let mut out = RequestBuilder::new(RECEIVED);
     let Ok(()) = translate(&mut out) else { return };
     let (count, bytes_max, request) = (out.record_count(), out.bytes(), out.finish());
     assert!(request.len() <= bytes_max + 64, "{} bytes, but {bytes_max} were announced", request.len());
@@ -149,7 +155,7 @@ fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> 
     check_decodes(signal, &request, &validation);
     if validation.has_joined_lines {
         let separated = joined::separate(&request).expect("what was validated is protobuf");
-        assert!(separated.len() <= joined::separated_bytes_max(request.len()));
+        assert!(separated.len() <= joined::separated_bytes_max(&request).expect("it was separated"));
         otlp_protobuf(signal, &separated);
     }
 }

@@ -98,6 +98,10 @@ struct Run {
 
 /// RFC 1951's largest window, which every gzip member may use.
 const GZIP_WINDOW_BITS: u8 = 15;
+/// That window, and the tables of zlib-rs.
+const GZIP_STATE_BYTES: u64 = 48 * basics::KIB;
+/// The tables of zstd, and the start of its window.
+const ZSTD_STATE_BYTES: u64 = 160 * basics::KIB;
 
 impl Inflater {
     /// Creates an inflater that outputs at most `limit_bytes`.
@@ -111,6 +115,15 @@ impl Inflater {
         };
         let is_at_end = coding == Coding::Identity;
         Inflater { limit_bytes, produced_bytes: 0, coding, engine, is_at_end, members: 1 }
+    }
+
+    /// The memory of the library once it has produced this much. The window of zstd fills with the output.
+    pub fn working_bytes(coding: Coding, produced_bytes: u64) -> u64 {
+        match coding {
+            Coding::Identity | Coding::Snappy => 0,
+            Coding::Gzip => GZIP_STATE_BYTES,
+            Coding::Zstd => ZSTD_STATE_BYTES + produced_bytes.min(1 << ZSTD_WINDOW_LOG_MAX),
+        }
     }
 
     /// Decompresses a piece of the body and appends all of its output to `out`.

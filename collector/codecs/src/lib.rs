@@ -2,8 +2,8 @@
 //!
 //! Always true:
 //! - pure: no socket, no clock, no thread; what depends on the time of day gets it as an argument;
-//! - bad input never panics, never recurses deeper than a stated limit and never allocates more than a stated multiple
-//!   of its own length; slices are never indexed here;
+//! - bad input never panics, never recurses deeper than a stated limit and never allocates more than its decoder has
+//!   announced, which [`fuzz::DECODERS`] proves; slices are never indexed here;
 //! - what validation accepts, the decoder of the same format decodes, with the same count of records.
 //!
 //! What is not here: reading bodies, charging the memory budget, choosing status codes, writing to any store.
@@ -35,6 +35,7 @@ mod pod_name;
 mod protobuf;
 mod proxies;
 pub mod remote_write;
+mod service_name;
 mod span_marks;
 pub mod syslog;
 pub mod translation;

@@ -48,6 +48,13 @@ pub const JSON_SKIPPED_DEPTH_MAX: usize = 65_536;
 /// 64-bit value needs would be unbounded work.
 pub const JSON_NUMBER_BYTES_MAX: usize = 512;
 
+/// The copy of a JSON string with escapes doubles up to this length. The rest of a longer one is measured, and allocated at once.
+pub const JSON_GROWN_STRING_BYTES_MAX: usize = 8 * 1024;
+
+/// The working memory of a decoder that does not depend on its input: short copies, and the stack of skipped JSON.
+pub const WORKING_BYTES: usize = 128 * 1024;
+const _: () = assert!(WORKING_BYTES >= JSON_SKIPPED_DEPTH_MAX * 3 / 2 + 4 * JSON_GROWN_STRING_BYTES_MAX);
+
 /// What one message of protobuf made from JSON can hold: lengths are written in four bytes of seven bits.
 pub const JSON_MESSAGE_BYTES_MAX: usize = (1 << 28) - 1;
 
@@ -162,6 +169,22 @@ pub const INDEX_BYTES_MAX: usize = 255;
 
 /// How far a syslog time without a zone may be from the clock of some zone, and still count as that zone's.
 pub const SYSLOG_SKEW_MAX: Duration = Duration::from_secs(90);
+
+/// A syslog sender whose clock has kept its distance from ours for this long is in another zone. Buffered messages catch up instead.
+pub const SYSLOG_STEADY_FOR: Duration = Duration::from_secs(10);
+/// By how much that distance may vary. The times have whole seconds.
+pub const SYSLOG_STEADY_SKEW_MAX: Duration = Duration::from_secs(3);
+/// For this long after a late message, its sender may still be sending its buffer.
+pub const SYSLOG_BACKLOG_FOR: Duration = Duration::from_secs(300);
+/// A new sender whose times are at least this far behind is more likely in another zone than late by exactly that much.
+pub const SYSLOG_FAR_ZONE_MIN: Duration = Duration::from_secs(3 * 3600);
+/// Most senders whose zones a listener remembers, at about 150 bytes each. At the limit it forgets the half that has been silent longest.
+pub const SYSLOG_SENDERS_MAX: usize = 16_384;
+
+/// A line without a time looks at most this far ahead for one, if no earlier line had any.
+pub const LINE_LOOK_AHEAD_BYTES: usize = 64 * 1024;
+/// A time in a file that is further ahead than this is not the line's own. The collector would reject the record for it.
+pub const LINE_AHEAD_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Keys remembered while surveying, so that a key that every record repeats is charged once.
 pub const KEYS_REMEMBERED: usize = 512;

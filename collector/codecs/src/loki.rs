@@ -35,7 +35,8 @@ const NO_STREAMS: &str = "the request has no \"streams\"; a push looks like \
 /// # Errors
 /// When the body is not JSON, has no streams, or grows beyond the builder's limit.
 pub fn from_json(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
-    out.expect_bytes(body.len());
+    // The copies of strings with escapes.
+    out.hold(body.len())?;
     let (mut reader, mut has_streams) = (JsonReader::new(body), false);
     let mut push = JsonPush { out, buffers: Default::default() };
     if reader.begin_object()? {
@@ -56,12 +57,11 @@ pub fn from_json(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError
 /// # Errors
 /// When the body is not protobuf, or grows beyond the builder's limit.
 pub fn from_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
-    out.expect_bytes(body.len() + body.len() / 8);
     let mut streams = Fields::new(body);
     while let Some(stream) = streams.next_numbered(STREAMS)? {
         let stream = stream.bytes()?;
         let written = Fields::new(stream).next_numbered(stream::LABELS)?.map(|field| field.bytes()).transpose()?;
-        let labels = Labels::parse(&text::lossy(written.unwrap_or_default()));
+        let labels = Labels::parse(written.unwrap_or_default(), out)?;
         labels.begin_stream(out);
         let level = labels.level();
         let mut entries = Fields::new(stream);
@@ -95,7 +95,10 @@ impl JsonPush<'_> {
             match (&*key, &stream) {
                 (b"stream" | b"labels", _) => stream = Some(self.labels(reader).map(|labels| self.begun(&labels))?),
                 (b"values" | b"entries", Some(level)) => self.entries(reader, level.as_deref())?,
-                (b"values" | b"entries", None) => early_values.push(reader.raw_value()?),
+                (b"values" | b"entries", None) => {
+                    self.out.reserve_scratch(3 * (early_values.len() + 1) * size_of::<&[u8]>())?;
+                    early_values.push(reader.raw_value()?);
+                }
                 _ => reader.skip_value()?,
             }
         }
@@ -105,10 +108,14 @@ impl JsonPush<'_> {
 
     fn labels(&mut self, reader: &mut JsonReader<'_>) -> Result<Labels, CodecError> {
         if reader.first_character() != Some(b'{') {
-            return Ok(Labels::parse(&text::lossy(reader.text(&mut self.buffers.1)?)));
+            return Labels::parse(reader.text(&mut self.buffers.1)?, self.out);
         }
         let mut labels = Labels::default();
-        each_pair(reader, &mut self.buffers.1, |name, value| labels.push(&text::lossy(name), &text::lossy(value)))?;
+        each_pair(reader, &mut self.buffers.1, |name, value| {
+            labels.reserve(name.len() + value.len(), self.out)?;
+            labels.push(&text::lossy(name), &text::lossy(value));
+            Ok(())
+        })?;
         Ok(labels)
     }
 
@@ -134,6 +141,7 @@ impl JsonPush<'_> {
         let mut record = LogRecord { severity_text: level, ..LogRecord::default() };
         if reader.first_character() != Some(b'[') {
             let written = reader.text(other)?;
+            self.out.reserve_scratch(2 * written.len())?;
             let older = older_entry(written, line);
             (record.time, record.body) = older.unwrap_or((None, written));
             self.out.log(record, |_| ());
@@ -176,7 +184,10 @@ fn json_metadata(
 ) -> Result<(), CodecError> {
     while reader.next_item()? {
         match reader.first_character() {
-            Some(b'{') => each_pair(reader, buffer, |name, value| out.bytes(name, value))?,
+            Some(b'{') => each_pair(reader, buffer, |name, value| {
+                out.bytes(name, value);
+                Ok(())
+            })?,
             _ => reader.skip_value()?,
         }
     }
@@ -199,12 +210,12 @@ fn each_item<'a>(
 fn each_pair(
     reader: &mut JsonReader<'_>,
     buffer: &mut Vec<u8>,
-    mut each: impl FnMut(&[u8], &[u8]),
+    mut each: impl FnMut(&[u8], &[u8]) -> Result<(), CodecError>,
 ) -> Result<(), CodecError> {
     reader.begin_object()?;
     while let Some(name) = reader.next_key()? {
         if !reader.take_null()? {
-            each(&name, reader.text(buffer)?);
+            each(&name, reader.text(buffer)?)?;
         }
     }
     Ok(())

@@ -29,5 +29,10 @@ pub const fn growth_max(signal: Telemetry) -> usize {
     }
 }
 
+/// The most that [`to_protobuf`] allocates besides its output: a string without its escapes, and the bytes that it encodes.
+pub fn working_bytes(json_bytes: usize) -> u64 {
+    (2 * json_bytes + crate::limits::WORKING_BYTES.min(4 * json_bytes)) as u64
+}
+
 #[cfg(test)]
 mod tests;

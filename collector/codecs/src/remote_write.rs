@@ -131,11 +131,15 @@ pub struct WrittenCounts {
 pub fn validate(body: &[u8], limits: &RecordLimits) -> Result<Validation, CodecError> {
     let mut validation = Validation::default();
     let (mut labels, mut samples) = (Labels::default(), Vec::new());
+    let mut samples_max = 0;
+    let mut series_bytes = 0;
     let mut fields = Fields::new(body);
     while let Some(field) = fields.next()? {
         match field.number {
             write_request::TIMESERIES => {
-                validate_series(field.bytes()?, limits, (&mut labels, &mut samples), &mut validation)?
+                validate_series(field.bytes()?, body.len(), limits, (&mut labels, &mut samples), &mut validation)?;
+                samples_max = samples_max.max(samples.len());
+                series_bytes += field.bytes()?.len() as u64;
             }
             write_request::METADATA if read_metadata(field).is_some() => {
                 validation.has_metadata = true;
@@ -147,12 +151,16 @@ pub fn validate(body: &[u8], limits: &RecordLimits) -> Result<Validation, CodecE
             return Err(CodecError::TooMuchMemory { needed_bytes: validation.head_bytes, limit_bytes: HEAD_BYTES_MAX });
         }
     }
+    // Series are read one by one, into lists that double. The texts of the request are not copied.
+    let growing_bytes = validation.head_bytes.saturating_sub(series_bytes);
+    validation.finish(growing_bytes, (3 * samples_max * size_of::<WrittenSample>()) as u64);
     Ok(validation)
 }
 
 /// `labels` and `samples` are buffers.
 fn validate_series<'a>(
     message: &'a [u8],
+    request_bytes: usize,
     limits: &RecordLimits,
     (labels, samples): (&mut Labels<'a>, &mut Vec<Option<RejectReason>>),
     validation: &mut Validation,
@@ -161,6 +169,8 @@ fn validate_series<'a>(
     samples.clear();
     let walked = walk(message, |part| match part {
         SeriesField::Label(field) => labels.add(field, limits),
+        // One more than the limit already refuses the request.
+        SeriesField::Sample(_) if samples.len() > RECORDS_MAX as usize => {}
         SeriesField::Sample(field) => {
             let time = read_sample(field).map(|sample| fault_of_time(sample.time_ms, limits));
             samples.push(time.unwrap_or(Some(RejectReason::Unreadable)));
@@ -169,7 +179,7 @@ fn validate_series<'a>(
     let fault = labels.fault(message, walked.key, limits);
     let (first, rejected_before) = (validation.received, validation.rejected.len());
     for of_time in samples {
-        count_record(validation, fault.or(*of_time), limits)?;
+        count_record(validation, fault.or(*of_time), request_bytes, limits)?;
     }
     let mut fields = Fields::new(walked.rest);
     while let Some(field) = fields.next_numbered(time_series::HISTOGRAMS)? {
@@ -179,7 +189,7 @@ fn validate_series<'a>(
             validation.written.histograms += 1;
             validation.head_bytes += sample.histogram.as_ref().map_or(0, |histogram| histogram.bytes() as u64);
         }
-        count_record(validation, read.err(), limits)?;
+        count_record(validation, read.err(), request_bytes, limits)?;
     }
     let (records, rejected) = ((validation.received - first) as usize, validation.rejected.len() - rejected_before);
     if fault.is_none() && (records == 0 || rejected < records) {
@@ -197,6 +207,7 @@ fn validate_series<'a>(
 fn count_record(
     validation: &mut Validation,
     fault: Option<RejectReason>,
+    request_bytes: usize,
     limits: &RecordLimits,
 ) -> Result<(), CodecError> {
     let (ordinal, limit) = (validation.received, limits.records_max.min(RECORDS_MAX));
@@ -204,7 +215,9 @@ fn count_record(
         return Err(CodecError::TooManyRecords { limit });
     }
     validation.received += 1;
-    validation.rejected.extend(fault.map(|reason| Rejection { ordinal, reason }));
+    if let Some(reason) = fault {
+        validation.reject(Rejection { ordinal, reason }, request_bytes);
+    }
     validation.head_bytes += SAMPLE_CHARGE_BYTES;
     Ok(())
 }

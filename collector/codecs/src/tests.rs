@@ -9,6 +9,7 @@
 pub(crate) mod build;
 mod checklist;
 mod corpus;
+mod decoder_memory;
 mod differential;
 mod hostile;
 mod memory;

@@ -4,47 +4,92 @@
 //!
 //! Always true:
 //! - records with equal resources share one, and keep their order;
-//! - a translation rejects nothing. It keeps what it cannot read as text, or passes it on for validation to reject and count.
+//! - a translation rejects nothing. It keeps what it cannot read as text, or passes it on for validation to reject and count;
+//! - a translation with a limit never holds more than [`RequestBuilder::memory_bytes`]. Its output is checked at each write, and
+//!   a decoder announces its copies before it makes them. At the limit it fails, and its caller may repeat it with a higher one.
 //!
 //! Start at [`RequestBuilder`].
 
 pub(crate) mod document;
 
 use crate::CodecError;
-use crate::limits::{ATTRIBUTES_MAX, FLATTENED_KEY_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
+use crate::limits::{
+    ATTRIBUTES_MAX, FLATTENED_KEY_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX, WORKING_BYTES,
+};
 use crate::log_line::{LineReader, access};
 use crate::otlp::schema::{
     any_value, export_request, key_value, log_record, resource, resource_records, scope_records,
 };
 use crate::protobuf::MessageWriter;
 use basics::Timestamp;
-use model::{Level, Value, json};
+use model::{Level, Severity, Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(crate) const SERVICE_NAME: &str = "service.name";
 pub(crate) const HOST_NAME: &str = "host.name";
 
+/// The copies that are made of a line while it is unescaped and read, for each of its bytes.
+pub(crate) const COPIES_OF_LINE: usize = 12;
+/// The same for the texts of a resource. Each byte may become U+FFFD, and three buffers that double hold the result.
+pub(crate) const COPIES_OF_RESOURCE: usize = 48;
+
 /// The most that the messages around the records of one resource take.
 const ENVELOPE_BYTES: usize = 24;
+/// The memory of a resource in the index besides its bytes: its share of a node of the tree, and its list.
+const INDEXED_RESOURCE_BYTES: usize = 160;
+/// The memory of a run in a list that doubles.
+const INDEXED_RUN_BYTES: usize = 3 * size_of::<Range<usize>>();
+/// What a full writer may still append until its record ends.
+const OVERRUN_BYTES: usize = 1024;
+/// The working memory that every translation has in addition. It covers the labels and lines of most small requests.
+const SCRATCH_SPARE_BYTES: usize = 64 * 1024;
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// A request of logs or of spans that is being written.
 #[derive(Debug)]
 pub struct RequestBuilder {
     now: Timestamp,
     bytes_max: usize,
-    /// Its source never sends anything twice, so equal records are no retry.
-    is_new: bool,
+    /// A record did not fit.
+    is_full: bool,
+    /// The working memory that the decoder keeps until it ends, and the most that it needed for one record.
+    held_bytes: usize,
+    scratch_bytes: usize,
+    repeats: Repeats,
     /// The records, each with its field number and length.
     records: Vec<u8>,
     record_count: usize,
     /// The ranges of `records` that belong to each resource.
     resources: BTreeMap<Box<[u8]>, Vec<Range<usize>>>,
+    /// What the resources take in the request.
     resource_bytes: usize,
+    /// The memory of that index, and of the decoder's result.
+    index_bytes: usize,
     /// The current resource, and where its latest records begin.
     current: (Vec<u8>, usize),
     spare: Vec<u8>,
     reader: LineReader,
+}
+
+/// What it would mean if the sender sent the same log records again.
+///
+/// Admission takes a request with the bytes of an earlier one for its retry. A request that may be new therefore gets the time of
+/// receipt as an observed time, which makes it unique.
+#[derive(Debug, Clone, Copy)]
+enum Repeats {
+    /// No record has a time yet.
+    Unknown,
+    /// New records: the source never sends anything twice.
+    AreNew,
+    /// Either: all times so far are one whole second, in which a program may well log the same lines twice.
+    MayBeNew {
+        second: Timestamp,
+        /// Where the observed time of the first record ends.
+        observed_end: usize,
+    },
+    /// A retry: a time has a fraction, or the clock has moved on within the request.
+    AreRetries,
 }
 
 /// The fields of a log record besides its attributes.
@@ -62,19 +107,25 @@ pub(crate) struct Attributes<'w, 'o> {
     out: &'w mut MessageWriter<'o>,
     number: u32,
     count: usize,
+    /// Where the first of them begins.
+    start: usize,
 }
 
 impl RequestBuilder {
-    /// Begins a request that is received at `now`. A translation fails once it has written more than `bytes_max`.
-    pub fn new(now: Timestamp, bytes_max: usize) -> RequestBuilder {
+    /// Begins a request that is received at `now`.
+    pub fn new(now: Timestamp) -> RequestBuilder {
         RequestBuilder {
             now,
-            bytes_max,
-            is_new: false,
+            bytes_max: usize::MAX,
+            is_full: false,
+            held_bytes: 0,
+            scratch_bytes: 0,
+            repeats: Repeats::Unknown,
             records: Vec::new(),
             record_count: 0,
             resources: BTreeMap::new(),
             resource_bytes: 0,
+            index_bytes: 0,
             current: (Vec::new(), 0),
             spare: Vec::new(),
             reader: LineReader::default(),
@@ -83,7 +134,21 @@ impl RequestBuilder {
 
     /// Begins a request of lines from a file or a stream. It is never taken for the retry of another one with equal lines.
     pub fn of_stream(now: Timestamp) -> RequestBuilder {
-        RequestBuilder { is_new: true, ..RequestBuilder::new(now, usize::MAX) }
+        RequestBuilder { repeats: Repeats::AreNew, ..RequestBuilder::new(now) }
+    }
+
+    /// Limits a new request to `bytes_max`, which it allocates. A translation into it fails with [`CodecError::TooMuchMemory`]
+    /// if it would write more, or need more working memory than that.
+    #[must_use]
+    pub fn limited_to(self, bytes_max: usize) -> RequestBuilder {
+        RequestBuilder { bytes_max, records: Vec::with_capacity(bytes_max + OVERRUN_BYTES), ..self }
+    }
+
+    /// The most that a translation with this limit allocates, up to and including [`RequestBuilder::finish`].
+    ///
+    /// One half holds the records. The other is the decoder's working memory, and afterwards holds the finished request.
+    pub fn memory_bytes(bytes_max: usize) -> u64 {
+        (2 * bytes_max + OVERRUN_BYTES + SCRATCH_SPARE_BYTES + WORKING_BYTES.min(4 * bytes_max)) as u64
     }
 
     /// The number of records so far.
@@ -98,11 +163,15 @@ impl RequestBuilder {
 
     /// The request in protobuf.
     pub fn finish(mut self) -> Vec<u8> {
+        let request_bytes = self.bytes();
         self.end_run();
-        let mut request = Vec::with_capacity(self.bytes());
+        self.reader = LineReader::default();
+        self.spare = Vec::new();
+        self.current.0 = Vec::new();
+        let mut request = Vec::with_capacity(request_bytes);
         let mut out = MessageWriter::new(&mut request);
         let mut resources: Vec<_> = self.resources.iter().collect();
-        resources.sort_by_key(|(_, runs)| runs.first().map(|run| run.start));
+        resources.sort_unstable_by_key(|(_, runs)| runs.first().map(|run| run.start));
         for (resource, runs) in resources {
             let bytes = runs.iter().map(Range::len).sum();
             let outer = out.begin_about(export_request::RESOURCES, resource.len() + bytes + 4);
@@ -119,14 +188,34 @@ impl RequestBuilder {
         self.now
     }
 
-    /// Allocates for records of about this length.
-    pub(crate) fn expect_bytes(&mut self, bytes: usize) {
-        self.records.reserve(bytes.min(self.bytes_max));
+    /// Announces working memory that the decoder keeps until it ends.
+    pub(crate) fn hold(&mut self, bytes: usize) -> Result<(), CodecError> {
+        self.held_bytes += bytes;
+        self.check_size()
     }
 
+    /// Announces memory that the decoder returns to its caller, and that therefore exists beside the finished request.
+    pub(crate) fn keep(&mut self, bytes: usize) -> Result<(), CodecError> {
+        self.index_bytes += bytes;
+        self.check_size()
+    }
+
+    /// Announces the working memory for the current record or resource. Buffers are reused, so the largest amount stays charged.
+    pub(crate) fn reserve_scratch(&mut self, bytes: usize) -> Result<(), CodecError> {
+        self.scratch_bytes = self.scratch_bytes.max(bytes);
+        self.check_size()
+    }
+
+    /// Fails at the limit. A decoder calls it after each record.
     pub(crate) fn check_size(&self) -> Result<(), CodecError> {
-        let (needed_bytes, limit_bytes) = (self.bytes() as u64, self.bytes_max as u64);
-        if needed_bytes > limit_bytes { Err(CodecError::TooMuchMemory { needed_bytes, limit_bytes }) } else { Ok(()) }
+        let working_bytes = (self.held_bytes + self.scratch_bytes).saturating_sub(SCRATCH_SPARE_BYTES);
+        let needed_bytes = self.bytes().max(working_bytes) + self.index_bytes + self.current.0.len();
+        if self.is_full || needed_bytes > self.bytes_max {
+            let limit_bytes = self.bytes_max as u64;
+            let needed_bytes = (needed_bytes as u64).max(limit_bytes + 1);
+            return Err(CodecError::TooMuchMemory { needed_bytes, limit_bytes });
+        }
+        Ok(())
     }
 
     /// Sets the resource of the following records.
@@ -141,10 +230,11 @@ impl RequestBuilder {
 
     /// Appends a record of about `bytes`.
     pub(crate) fn record(&mut self, bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>)) {
-        let mut out = MessageWriter::new(&mut self.records);
+        let mut out = MessageWriter::bounded(&mut self.records, self.bytes_max);
         let open = out.begin_about(scope_records::RECORDS, bytes);
         write(&mut out);
         out.end_short(open);
+        self.is_full |= out.is_full();
         self.record_count += 1;
     }
 
@@ -154,16 +244,19 @@ impl RequestBuilder {
     }
 
     /// Appends a log record.
-    ///
-    /// A request with the bytes of an earlier one is taken for its retry. A record of a stream, or one whose time is a whole
-    /// second, may well be written twice, so it gets the time of receipt as its observed time.
     pub(crate) fn log(&mut self, record: LogRecord<'_>, attributes: impl FnOnce(&mut Attributes<'_, '_>)) {
-        let is_distinct = !self.is_new && record.time.is_some_and(|time| time.0 % 1_000_000_000 != 0);
-        let observed = (!is_distinct).then_some(self.now);
+        let time = record.time.filter(|time| time.0 > 0);
+        let is_whole_second = time.is_some_and(|time| time.0 % NANOS_PER_SECOND == 0);
+        let is_observed = match self.repeats {
+            _ if time.is_none() => true,
+            Repeats::AreNew => true,
+            Repeats::Unknown => is_whole_second,
+            Repeats::MayBeNew { .. } | Repeats::AreRetries => false,
+        };
+        let now = self.now;
         self.record(record.body.len() + 24, |out| {
-            let times = [(log_record::TIME_UNIX_NANO, record.time), (log_record::OBSERVED_TIME_UNIX_NANO, observed)];
-            for (number, time) in times {
-                time.filter(|time| time.0 > 0).into_iter().for_each(|time| out.fixed64(number, time.0.cast_unsigned()));
+            if let Some(time) = time {
+                out.fixed64(log_record::TIME_UNIX_NANO, time.0.cast_unsigned());
             }
             if record.severity != 0 {
                 out.varint(log_record::SEVERITY_NUMBER, u64::from(record.severity));
@@ -175,13 +268,38 @@ impl RequestBuilder {
             out.bytes(any_value::STRING, record.body);
             out.end_short(body);
             attributes(&mut Attributes::new(out, log_record::ATTRIBUTES));
+            // It comes last, so that `note_time` finds it again.
+            if is_observed {
+                out.fixed64(log_record::OBSERVED_TIME_UNIX_NANO, now.0.cast_unsigned());
+            }
         });
+        if let Some(time) = time {
+            self.note_time(time);
+        }
+    }
+
+    /// Updates [`Repeats`] after a record with this time was written.
+    fn note_time(&mut self, time: Timestamp) {
+        match self.repeats {
+            Repeats::Unknown if time.0 % NANOS_PER_SECOND == 0 => {
+                self.repeats = Repeats::MayBeNew { second: time, observed_end: self.records.len() };
+            }
+            Repeats::Unknown => self.repeats = Repeats::AreRetries,
+            Repeats::MayBeNew { second, observed_end } if second != time => {
+                // An observed time of 0 is none.
+                if let Some(observed) = self.records.get_mut(observed_end - size_of::<u64>()..observed_end) {
+                    observed.fill(0);
+                }
+                self.repeats = Repeats::AreRetries;
+            }
+            Repeats::MayBeNew { .. } | Repeats::AreNew | Repeats::AreRetries => {}
+        }
     }
 
     /// Appends a line that a file, syslog or a shipper delivered, with the fields of an access log.
     ///
     /// `priority` is the name of a syslog severity. Programs that pass on the output of others give everything `info` or
-    /// `notice`, so the line's own level outranks these two.
+    /// `notice`, so the line's own level outranks these two. The priority is then kept as an attribute.
     pub(crate) fn line(
         &mut self,
         (time, priority, text): (Option<Timestamp>, &str, &str),
@@ -196,7 +314,11 @@ impl RequestBuilder {
                 .map_or((Level::Info.lowest().0, priority), |own| (own, "")),
             Some(level) => (level.lowest().0, priority),
         };
+        let is_outranked = Level::parse(priority).is_some_and(|sent| Severity(severity).level() != Some(sent));
         self.log(LogRecord { time, severity, severity_text, body: text.as_bytes() }, |out| {
+            if is_outranked {
+                out.text("syslog.severity", priority);
+            }
             if let Some(access) = access {
                 access.numbers.iter().for_each(|(key, value)| out.int(key, *value));
                 access.texts.iter().for_each(|(key, value)| out.text(key, value));
@@ -210,11 +332,12 @@ impl RequestBuilder {
         if run.is_empty() {
             return;
         }
-        self.resource_bytes += size_of::<Range<usize>>();
+        self.index_bytes += INDEXED_RUN_BYTES;
         match self.resources.get_mut(self.current.0.as_slice()) {
             Some(runs) => runs.push(run),
             None => {
                 self.resource_bytes += self.current.0.len() + ENVELOPE_BYTES;
+                self.index_bytes += self.current.0.len() + INDEXED_RESOURCE_BYTES;
                 self.resources.insert(self.current.0.as_slice().into(), vec![run]);
             }
         }
@@ -224,7 +347,8 @@ impl RequestBuilder {
 impl<'w, 'o> Attributes<'w, 'o> {
     /// Writes attributes as the field `number`.
     pub(crate) fn new(out: &'w mut MessageWriter<'o>, number: u32) -> Attributes<'w, 'o> {
-        Attributes { out, number, count: 0 }
+        let start = out.len();
+        Attributes { out, number, count: 0, start }
     }
 
     /// Appends a string, unless it is empty.
@@ -245,6 +369,9 @@ impl<'w, 'o> Attributes<'w, 'o> {
 
     /// Appends a JSON value. The members of an object become attributes of their own, with a dot between the keys.
     pub(crate) fn json(&mut self, key: &str, value: &str) {
+        if self.is_closed() {
+            return;
+        }
         match value.as_bytes().first() {
             Some(b'"') => self.text(key, &json::unescaped(json::string(value).unwrap_or(value))),
             Some(b'{') if key.len() < FLATTENED_KEY_BYTES_MAX && self.has_room_for(value) => {
@@ -272,12 +399,18 @@ impl<'w, 'o> Attributes<'w, 'o> {
         self.count + memchr::memchr_iter(b':', object.as_bytes()).count() <= TRANSLATED_ATTRIBUTES_MAX
     }
 
+    /// True when further attributes are useless: the request is full, or validation will reject the record for its attributes.
+    fn is_closed(&self) -> bool {
+        let is_too_large =
+            self.count > ATTRIBUTES_MAX as usize || (self.out.len() - self.start) as u64 > RECORD_BYTES_MAX;
+        self.out.is_full() || (is_too_large && self.number != resource::ATTRIBUTES)
+    }
+
     fn pair(&mut self, key: &[u8], value_bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>)) {
-        self.count += 1;
-        // Validation rejects such a record for its number of attributes.
-        if self.number != resource::ATTRIBUTES && self.count > ATTRIBUTES_MAX as usize + 1 {
+        if self.is_closed() {
             return;
         }
+        self.count += 1;
         let pair = self.out.begin_about(self.number, key.len() + value_bytes + 4);
         self.out.bytes(key_value::KEY, key);
         let value = self.out.begin_about(key_value::VALUE, value_bytes);

@@ -11,10 +11,11 @@ mod protobuf;
 pub use json::from_json;
 pub use protobuf::from_protobuf;
 
+use crate::CodecError;
 use crate::limits::RECORD_BYTES_MAX;
 use crate::otlp::schema::{span, span_event, span_status};
 use crate::protobuf::{MessageWriter, text};
-use crate::translation::{Attributes, RequestBuilder, SERVICE_NAME};
+use crate::translation::{Attributes, COPIES_OF_LINE, COPIES_OF_RESOURCE, RequestBuilder, SERVICE_NAME};
 use model::SpanKind;
 use std::borrow::Cow;
 
@@ -24,14 +25,19 @@ const STATUS_ERROR: u64 = 2;
 /// Tags that are numbers in OpenTelemetry.
 const NUMBER_TAGS: [&[u8]; 3] = [b"http.status_code", b"http.response.status_code", b"rpc.grpc.status_code"];
 
+/// The memory of a tag or an annotation in a list that doubles.
+const PART_BYTES: usize = 3 * size_of::<(Text<'_>, Text<'_>)>();
+/// The longest text of an IPv6 address with a zone. A longer one is left out.
+const ADDRESS_BYTES_MAX: usize = 64;
+
 type Text<'a> = Cow<'a, [u8]>;
 
 /// A span as it was sent. Times are in microseconds, and 0 if unknown.
 #[derive(Debug, Default)]
 struct Span<'a> {
-    trace_id: Vec<u8>,
-    id: Vec<u8>,
-    parent_id: Vec<u8>,
+    trace_id: Text<'a>,
+    id: Text<'a>,
+    parent_id: Text<'a>,
     kind: Option<SpanKind>,
     name: Text<'a>,
     timestamp: u64,
@@ -40,6 +46,8 @@ struct Span<'a> {
     remote: Endpoint<'a>,
     annotations: Vec<(u64, Text<'a>)>,
     tags: Vec<(Text<'a>, Text<'a>)>,
+    /// The memory of these two lists.
+    part_bytes: usize,
 }
 
 #[derive(Debug, Default)]
@@ -49,18 +57,40 @@ struct Endpoint<'a> {
     port: u16,
 }
 
-impl Span<'_> {
+impl<'a> Span<'a> {
     /// True when it has so many parts that validation rejects it, whatever else it has.
     fn is_oversized(&self) -> bool {
         (self.annotations.len() + self.tags.len()) as u64 * 8 > RECORD_BYTES_MAX
     }
 
-    fn write(&self, out: &mut RequestBuilder) {
+    fn add_tag(&mut self, key: Text<'a>, value: Text<'a>, out: &mut RequestBuilder) -> Result<(), CodecError> {
+        if !self.is_oversized() {
+            self.part_bytes += PART_BYTES + spare_bytes(&key) + spare_bytes(&value);
+            out.reserve_scratch(self.part_bytes)?;
+            self.tags.push((key, value));
+        }
+        Ok(())
+    }
+
+    fn add_annotation(&mut self, time: u64, value: Text<'a>, out: &mut RequestBuilder) -> Result<(), CodecError> {
+        if !self.is_oversized() {
+            self.part_bytes += PART_BYTES + spare_bytes(&value);
+            out.reserve_scratch(self.part_bytes)?;
+            self.annotations.push((time, value));
+        }
+        Ok(())
+    }
+
+    fn write(&self, out: &mut RequestBuilder) -> Result<(), CodecError> {
+        let service_bytes = self.local.service.len() + self.remote.service.len();
+        let annotation_bytes = self.annotations.iter().map(|(_, value)| value.len()).max().unwrap_or(0);
+        out.reserve_scratch(self.part_bytes + COPIES_OF_RESOURCE * service_bytes + COPIES_OF_LINE * annotation_bytes)?;
         out.resource(|resource| resource.text(SERVICE_NAME, &text::lossy(&self.local.service)));
         // Annotations that are reported after a span has ended come without its time.
         let first_annotation = self.annotations.iter().map(|(time, _)| *time).min().unwrap_or(0);
         let start = if self.timestamp == 0 { first_annotation } else { self.timestamp };
         out.record(256, |out| {
+            let record_start = out.len();
             out.bytes(span::TRACE_ID, &padded(&self.trace_id, 16));
             out.bytes(span::SPAN_ID, &padded(&self.id, 8));
             if self.parent_id.iter().any(|byte| *byte != 0) {
@@ -72,6 +102,10 @@ impl Span<'_> {
             out.fixed64(span::END_TIME_UNIX_NANO, start.saturating_add(self.duration).saturating_mul(1_000));
             self.write_attributes(&mut Attributes::new(out, span::ATTRIBUTES));
             for (time, name) in &self.annotations {
+                // Validation rejects the span for its size, whatever follows.
+                if out.is_full() || (out.len() - record_start) as u64 > RECORD_BYTES_MAX {
+                    break;
+                }
                 let event = out.begin_about(span::EVENTS, name.len() + 11);
                 out.fixed64(span_event::TIME_UNIX_NANO, time.saturating_mul(1_000));
                 write_annotation(name, out);
@@ -79,6 +113,7 @@ impl Span<'_> {
             }
             self.write_status(out);
         });
+        out.check_size()
     }
 
     fn write_attributes(&self, out: &mut Attributes<'_, '_>) {
@@ -124,10 +159,20 @@ impl Span<'_> {
     }
 }
 
+/// What the copy of a string takes beyond its length.
+fn spare_bytes(text: &Text<'_>) -> usize {
+    match text {
+        Cow::Borrowed(_) => 0,
+        Cow::Owned(copy) => copy.capacity() - copy.len(),
+    }
+}
+
 /// An id with leading zeros. Trace ids may have 64 bits.
-fn padded(id: &[u8], bytes: usize) -> Vec<u8> {
-    let zeros = if id.is_empty() { 0 } else { bytes.saturating_sub(id.len()) };
-    std::iter::repeat_n(0, zeros).chain(id.iter().copied()).collect()
+fn padded(id: &[u8], bytes: usize) -> Text<'_> {
+    if id.is_empty() || id.len() >= bytes {
+        return Cow::Borrowed(id);
+    }
+    std::iter::repeat_n(0, bytes - id.len()).chain(id.iter().copied()).collect()
 }
 
 /// OpenTelemetry's exporters write an event with attributes as `{"exception": {…}}`, or the same without the outer braces.

@@ -72,11 +72,18 @@ fn lines_without_actions_are_refused_with_advice() {
 
 #[test]
 fn equal_requests_differ_unless_their_times_tell_them_apart() {
-    let request = |time: &str, now| {
-        let mut out = RequestBuilder::new(basics::Timestamp(now), usize::MAX);
-        from_document(format!(r#"{{"@timestamp":"2027-01-15T07:59:{time}Z"}}"#).as_bytes(), "a", &mut out).unwrap();
+    let request = |seconds: &[&str], now| {
+        let mut out = RequestBuilder::new(basics::Timestamp(now));
+        for second in seconds {
+            let document = format!(r#"{{"@timestamp":"2027-01-15T07:59:{second}Z"}}"#);
+            from_document(document.as_bytes(), "a", &mut out).unwrap();
+        }
         out.finish()
     };
-    assert_ne!(request("00", 1), request("00", 2));
-    assert_eq!(request("00.123", 1), request("00.123", 2));
+    for seconds in [&["00"][..], &["00", "00"]] {
+        assert_ne!(request(seconds, 1), request(seconds, 2), "{seconds:?}");
+    }
+    for seconds in [&["00.123"][..], &["00", "00", "01"], &["00.999", "01.000"], &["00.000", "00.001"]] {
+        assert_eq!(request(seconds, 1), request(seconds, 2), "{seconds:?}");
+    }
 }

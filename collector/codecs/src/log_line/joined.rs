@@ -7,6 +7,7 @@
 
 use super::{LineReader, crash};
 use crate::CodecError;
+use crate::limits::RECORD_BYTES_MAX;
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp::value::{Scalar, find_scalar};
 use crate::protobuf::{Fields, Malformed, MessageWriter, text};
@@ -15,9 +16,15 @@ use model::{Level, LineSyntax, json};
 /// The fields that lead from a request to a log record.
 const PATH: [u32; 3] = [export_request::RESOURCES, resource_records::SCOPES, scope_records::RECORDS];
 
-/// The most that [`separate`] writes for a request of this length.
-pub fn separated_bytes_max(request_bytes: usize) -> usize {
-    3 * request_bytes
+/// What a record may grow by when it gets another body, with the lengths of the messages around it.
+const FRAME_BYTES: usize = 24;
+
+/// The most that [`separate`] writes, and allocates.
+///
+/// # Errors
+/// When the request is not protobuf.
+pub fn separated_bytes_max(request: &[u8]) -> Result<usize, CodecError> {
+    Ok(request.len() + added_bytes(request, &PATH)?)
 }
 
 /// Rewrites an OTLP request of logs with two records for each joined one. Both keep its times and attributes.
@@ -25,7 +32,7 @@ pub fn separated_bytes_max(request_bytes: usize) -> usize {
 /// # Errors
 /// When the request is not protobuf.
 pub fn separate(request: &[u8]) -> Result<Vec<u8>, CodecError> {
-    let mut out = Vec::with_capacity(request.len() + request.len() / 4);
+    let mut out = Vec::with_capacity(separated_bytes_max(request)?);
     copy(request, &PATH, &mut MessageWriter::new(&mut out))?;
     Ok(out)
 }
@@ -41,6 +48,24 @@ pub(crate) fn split(body: &[u8]) -> Option<(&str, &str)> {
     let (before, stack) = body.split_at_checked(start)?;
     let is_calm = LineReader::default().severity(first).is_some_and(|severity| severity < Level::Warn.lowest().0);
     is_calm.then_some((before.trim_end(), stack))
+}
+
+/// What the second records add to a message.
+fn added_bytes(message: &[u8], path: &[u32]) -> Result<usize, Malformed> {
+    let Some((wanted, rest)) = path.split_first() else {
+        let Ok(Some((first, second))) = bodies_of(message) else { return Ok(0) };
+        return Ok(message.len() - first.len() - second.len() + 2 * FRAME_BYTES);
+    };
+    let mut bytes = 0;
+    each_field(message, |number, value, _| {
+        if let Some(inner) = value
+            && number == *wanted
+        {
+            bytes += added_bytes(inner, rest)?;
+        }
+        Ok(())
+    })?;
+    Ok(bytes)
 }
 
 fn copy(message: &[u8], path: &[u32], out: &mut MessageWriter<'_>) -> Result<(), Malformed> {
@@ -69,6 +94,10 @@ fn copy(message: &[u8], path: &[u32], out: &mut MessageWriter<'_>) -> Result<(),
 }
 
 fn bodies_of(record: &[u8]) -> Result<Option<(&str, &str)>, Malformed> {
+    // Validation has rejected it.
+    if record.len() as u64 > RECORD_BYTES_MAX {
+        return Ok(None);
+    }
     let (mut fields, mut body, mut severity) = (Fields::new(record), None, 0);
     while let Some(field) = fields.next()? {
         match field.number {

@@ -1,8 +1,10 @@
 //! The labels of a stream, and the service and level that they name.
 
+use crate::CodecError;
 use crate::limits::SENT_LABELS_MAX;
 use crate::log_line::is_level_key;
-use crate::translation::{RequestBuilder, SERVICE_NAME};
+use crate::protobuf::text;
+use crate::translation::{COPIES_OF_RESOURCE, RequestBuilder, SERVICE_NAME};
 use model::{Level, json};
 
 const SERVICE_LABEL: &str = "service_name";
@@ -25,43 +27,59 @@ const SERVICE_LABELS: [&str; 14] = [
     "job",
 ];
 
+/// The memory of a label besides its text: its place in two lists, and its frame in the resource.
+const LABEL_BYTES: usize = 256;
+
 /// Names and values.
 #[derive(Debug, Default)]
-pub(super) struct Labels(Vec<(String, String)>);
+pub(super) struct Labels {
+    pairs: Vec<(String, String)>,
+    /// The length of their text as it was sent.
+    sent_bytes: usize,
+}
 
 impl Labels {
     /// Reads `{app="shop", level="info"}`. Some clients leave quotes in a value unescaped, or numbers without quotes.
-    pub(super) fn parse(text: &str) -> Labels {
+    pub(super) fn parse(written: &[u8], out: &mut RequestBuilder) -> Result<Labels, CodecError> {
         let mut labels = Labels::default();
+        labels.reserve(written.len(), out)?;
+        let text = text::lossy(written);
         let text = text.trim();
         let mut rest = text.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')).unwrap_or(text);
         while let Some((name, after)) = rest.split_once('=') {
             let after = after.trim_start();
             let (value, next) = quoted(after).unwrap_or_else(|| after.split_once(',').unwrap_or((after, "")));
+            labels.reserve(0, out)?;
             labels.push(name.trim().trim_matches('"'), &json::unescaped(value));
             rest = next;
         }
-        labels
+        Ok(labels)
+    }
+
+    /// Announces the memory for one more label, and for `sent_bytes` more of text.
+    pub(super) fn reserve(&mut self, sent_bytes: usize, out: &mut RequestBuilder) -> Result<(), CodecError> {
+        self.sent_bytes += sent_bytes;
+        out.reserve_scratch(COPIES_OF_RESOURCE * self.sent_bytes + LABEL_BYTES * (self.pairs.len() + 1))
     }
 
     /// Adds a label. As in Loki, an empty value is the same as none.
     pub(super) fn push(&mut self, name: &str, value: &str) {
         if !name.is_empty() && !value.is_empty() && !self.are_too_many() {
-            self.0.push((name.to_owned(), value.to_owned()));
+            self.pairs.push((name.to_owned(), value.to_owned()));
         }
     }
 
     /// True when further labels were left out.
     pub(super) fn are_too_many(&self) -> bool {
-        self.0.len() > SENT_LABELS_MAX
+        self.pairs.len() > SENT_LABELS_MAX
     }
 
     /// Makes the labels the resource of the following records.
     pub(super) fn begin_stream(&self, out: &mut RequestBuilder) {
-        let value = |wanted: &&str| self.0.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        let value = |wanted: &&str| self.pairs.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
         // Clients write the labels of one stream in any order.
         let mut sorted: Vec<_> =
-            self.0.iter().filter(|(name, _)| name != SERVICE_LABEL && name != SERVICE_NAME).collect();
+            self.pairs.iter().filter(|(name, _)| name != SERVICE_LABEL && name != SERVICE_NAME).collect();
         sorted.sort_by_key(|(name, _)| name);
         out.resource(|resource| {
             resource.text(SERVICE_NAME, SERVICE_LABELS.iter().find_map(value).unwrap_or(""));
@@ -71,7 +89,7 @@ impl Labels {
 
     /// The level that they name, if any.
     pub(super) fn level(&self) -> &str {
-        let level = self.0.iter().find(|(name, value)| is_level_key(name) && Level::parse(value).is_some());
+        let level = self.pairs.iter().find(|(name, value)| is_level_key(name) && Level::parse(value).is_some());
         level.map_or("", |(_, value)| value)
     }
 }

@@ -107,7 +107,7 @@ fn a_body_of_another_kind_is_refused_with_the_reason() {
     let error = |body: &str| from_json(body.as_bytes(), &mut builder()).unwrap_err().to_string();
     assert!(error(r#"{"resourceLogs":[]}"#).starts_with("the request has no \"streams\""));
     assert!(error(r#"{"streams":[{"values":[["1","a"#).contains("unterminated string"));
-    let mut small = RequestBuilder::new(Timestamp(0), 40);
+    let mut small = RequestBuilder::new(Timestamp(0)).limited_to(40);
     let error = from_protobuf(&protobuf("{}", &"x".repeat(40), &[]), &mut small).unwrap_err();
     assert!(matches!(error, CodecError::TooMuchMemory { .. }));
 }

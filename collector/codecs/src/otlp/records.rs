@@ -28,9 +28,13 @@ pub use metric::decode_metrics;
 pub(crate) use metric::points_of;
 pub use validate::validate;
 
+use crate::limits::{LINE_BYTES_MAX, RECORDS_MAX};
 use crate::remote_write::WrittenCounts;
 use basics::Timestamp;
 use model::Telemetry;
+
+/// The list of rejections doubles up to this length.
+const FEW_REJECTIONS: usize = 1_024;
 
 /// The limits of a record. The limits of [`crate::limits`] also apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,9 +62,10 @@ pub struct Validation {
     pub received: u32,
     /// The rejected ones, by ordinal.
     pub rejected: Vec<Rejection>,
-    /// Upper estimate of the memory of the accepted records, decoded and then in the head. Texts whose buffers grow
-    /// while they are decoded take up to as much again until the buffers are cut to length.
+    /// Upper estimate of the memory of the accepted records, decoded and then in the head.
     pub head_bytes: u64,
+    /// The most that they take while they are decoded, when columns are still growing. It includes `head_bytes`.
+    pub decoding_bytes: u64,
     /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
     /// Some accepted record needs [`separate`](crate::log_line::joined::separate).
@@ -71,6 +76,41 @@ pub struct Validation {
     pub written: WrittenCounts,
     /// A remote write request has metadata.
     pub has_metadata: bool,
+}
+
+impl Validation {
+    /// The most that the validation of a request of this length allocates: its rejections, and the copies of one line.
+    pub fn working_bytes(request_bytes: usize) -> u64 {
+        let rejections = size_of::<Rejection>() * records_max(request_bytes);
+        (rejections + request_bytes.min(2 * LINE_BYTES_MAX)) as u64
+    }
+
+    /// Notes a rejected record of a request of this length. A long list is allocated once.
+    pub(crate) fn reject(&mut self, rejection: Rejection, request_bytes: usize) {
+        if self.rejected.len() == FEW_REJECTIONS {
+            self.rejected.reserve_exact(records_max(request_bytes).saturating_sub(FEW_REJECTIONS));
+        }
+        self.rejected.push(rejection);
+    }
+
+    /// Sets `decoding_bytes` at the end. `growing_bytes` is the part of `head_bytes` that goes into columns of unknown length.
+    ///
+    /// Such a column doubles, and both copies exist while it does. It may thus take three times its final length.
+    pub(crate) fn finish(&mut self, growing_bytes: u64, other_bytes: u64) {
+        // The list, its ordinals, its bytes in the log, and the ordinals of the other records.
+        let rejection_bytes = match self.rejected.len() {
+            0 => 0,
+            count => {
+                (size_of::<Rejection>() * self.rejected.capacity() + 24 * count) as u64 + 4 * u64::from(self.received)
+            }
+        };
+        self.decoding_bytes = self.head_bytes + 2 * growing_bytes + other_bytes + rejection_bytes;
+    }
+}
+
+/// A record takes at least two bytes.
+fn records_max(request_bytes: usize) -> usize {
+    (request_bytes / 2).min(RECORDS_MAX as usize)
 }
 
 /// Oddities of a request that its sender may want to hear of.

@@ -3,11 +3,16 @@
 //! The caller says what it expects next. Containers are walked as `begin_object`, `next_key`, a value, `next_key`, ...
 //! until `None`; every value has to be read or skipped before the next key is asked for. `null` is accepted for any
 //! value and means its default.
+//!
+//! A string with escapes is copied. A long copy takes no more memory than the string has bytes in the text.
 
 use super::{base64, number};
 use crate::CodecError;
-use crate::limits::{JSON_DEPTH_MAX, JSON_NUMBER_BYTES_MAX, JSON_SKIPPED_DEPTH_MAX};
+use crate::limits::{JSON_DEPTH_MAX, JSON_GROWN_STRING_BYTES_MAX, JSON_NUMBER_BYTES_MAX, JSON_SKIPPED_DEPTH_MAX};
 use std::borrow::Cow;
+
+/// What [`JsonReader::copy_short_runs`] copies at once.
+const SHORT_RUN_BYTES: usize = 32;
 
 /// A number as it can be kept.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -391,34 +396,54 @@ impl<'a> JsonReader<'a> {
     /// Like [`JsonReader::quoted`], but a string with escapes is appended to `string` instead of being returned.
     fn quoted_in(&mut self, string: &mut Vec<u8>) -> Result<Option<&'a [u8]>, CodecError> {
         self.at += 1;
-        let start = self.at;
-        let stop = self.pass_plain()?;
-        let plain = self.text.get(start..self.at).unwrap_or_default();
-        self.at += 1;
+        let mut start = self.at;
+        let mut stop = self.pass_plain()?;
         if stop == b'"' {
-            return Ok(Some(plain));
+            self.at += 1;
+            return Ok(Some(self.text.get(start..self.at - 1).unwrap_or_default()));
         }
-        string.extend_from_slice(plain);
-        let mut is_replaced = self.escape(string)?;
+        let mut is_replaced = false;
+        let mut grown_bytes_max = JSON_GROWN_STRING_BYTES_MAX;
         loop {
-            self.copy_short_runs(string);
-            let start = self.at;
-            let stop = self.pass_plain()?;
-            string.extend_from_slice(self.text.get(start..self.at).unwrap_or_default());
+            let plain = self.text.get(start..self.at).unwrap_or_default();
+            if string.len() + plain.len() > grown_bytes_max {
+                string.reserve_exact(plain.len() + self.bytes_before_quote() + SHORT_RUN_BYTES);
+                grown_bytes_max = usize::MAX;
+            }
+            string.extend_from_slice(plain);
             self.at += 1;
             if stop == b'"' {
                 break;
             }
             is_replaced |= self.escape(string)?;
+            self.copy_short_runs(string, grown_bytes_max);
+            start = self.at;
+            stop = self.pass_plain()?;
         }
         self.replaced_texts = self.replaced_texts.saturating_add(u32::from(is_replaced));
         Ok(None)
     }
 
+    /// The rest of the current string as it is written, which is never shorter than its value.
+    #[cold]
+    fn bytes_before_quote(&self) -> usize {
+        let rest = self.text.get(self.at..).unwrap_or_default();
+        let mut length = 0;
+        while let Some(found) = rest.get(length..).and_then(|unread| memchr::memchr2(b'"', b'\\', unread)) {
+            length += found;
+            if rest.get(length) == Some(&b'"') {
+                return length;
+            }
+            length += 2;
+        }
+        rest.len()
+    }
+
     /// Copies short texts between escaped quotes, which are most of a JSON line within a string. A copy of fixed length needs no call.
     #[inline]
-    fn copy_short_runs(&mut self, string: &mut Vec<u8>) {
-        while let Some(window) = self.text.get(self.at..).and_then(<[u8]>::first_chunk::<32>)
+    fn copy_short_runs(&mut self, string: &mut Vec<u8>, bytes_max: usize) {
+        while string.len() <= bytes_max
+            && let Some(window) = self.text.get(self.at..).and_then(<[u8]>::first_chunk::<SHORT_RUN_BYTES>)
             && let Some(plain) = model::json::plain_length(window)
             && let Some([b'\\', b'"', ..]) = window.get(plain..)
         {

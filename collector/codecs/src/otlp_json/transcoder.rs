@@ -40,6 +40,8 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
     if json.len() > limit {
         return Err(CodecError::BodyTooLarge { limit_bytes: limit as u64 });
     }
+    // A buffer that doubles would take up to three times its length.
+    out.reserve_exact(json.len() * growth_max(limits.signal));
     let mut transcoder = Transcoder {
         signal: limits.signal,
         reader: JsonReader::new(json),

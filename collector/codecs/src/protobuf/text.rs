@@ -28,6 +28,34 @@ pub(crate) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     }
 }
 
+/// The length of [`lossy`].
+pub(crate) fn lossy_length(bytes: &[u8]) -> usize {
+    if checked(bytes).is_some() {
+        return bytes.len();
+    }
+    let mut length = 0;
+    for chunk in bytes.utf8_chunks() {
+        length += chunk.valid().len();
+        if !chunk.invalid().is_empty() {
+            length += char::REPLACEMENT_CHARACTER.len_utf8();
+        }
+    }
+    length
+}
+
+/// Appends [`lossy`] without another copy.
+pub(crate) fn push_lossy(bytes: &[u8], out: &mut String) {
+    if let Some(text) = checked(bytes) {
+        return out.push_str(text);
+    }
+    for chunk in bytes.utf8_chunks() {
+        out.push_str(chunk.valid());
+        if !chunk.invalid().is_empty() {
+            out.push(char::REPLACEMENT_CHARACTER);
+        }
+    }
+}
+
 /// Like `lossy`, as an owned string.
 pub(crate) fn owned(bytes: &[u8]) -> Box<str> {
     lossy(bytes).into()

@@ -11,6 +11,8 @@ pub struct OpenMessage {
 /// Appends fields to a buffer. Fields that hold the default may be written or left out; readers see no difference.
 pub struct MessageWriter<'a> {
     out: &'a mut Vec<u8>,
+    /// The length that no string may take the buffer beyond; 0 once a string was left out.
+    bytes_max: usize,
 }
 
 /// Bytes kept free for a nested message's length: 28 bits. A longer form than needed is legal, and moving the
@@ -20,7 +22,18 @@ const LENGTH_BYTES: usize = 4;
 impl<'a> MessageWriter<'a> {
     /// Writes at the end of `out`.
     pub fn new(out: &'a mut Vec<u8>) -> MessageWriter<'a> {
-        MessageWriter { out }
+        MessageWriter { out, bytes_max: usize::MAX }
+    }
+
+    /// Like [`MessageWriter::new`], but leaves out the first string that would make `out` longer than `bytes_max`, and all later ones.
+    /// Keys, lengths and numbers are still written, so a caller must stop its loops once the writer [is full](Self::is_full).
+    pub(crate) fn bounded(out: &'a mut Vec<u8>, bytes_max: usize) -> MessageWriter<'a> {
+        MessageWriter { out, bytes_max }
+    }
+
+    /// True when a string was left out, which makes the output useless.
+    pub(crate) fn is_full(&self) -> bool {
+        self.bytes_max == 0
     }
 
     /// Begins a nested message as field `number`.
@@ -81,7 +94,12 @@ impl<'a> MessageWriter<'a> {
     }
 
     /// Appends a piece of a string, inside of its field.
+    #[inline]
     pub(crate) fn raw(&mut self, piece: &[u8]) {
+        if self.out.len() + piece.len() > self.bytes_max {
+            self.bytes_max = 0;
+            return;
+        }
         self.out.extend_from_slice(piece);
     }
 
@@ -121,7 +139,7 @@ impl<'a> MessageWriter<'a> {
     pub fn bytes(&mut self, number: u32, value: &[u8]) {
         self.key(number, 2);
         put_varint(self.out, value.len() as u64);
-        self.out.extend_from_slice(value);
+        self.raw(value);
     }
 
     fn key(&mut self, number: u32, wire_type: u64) {

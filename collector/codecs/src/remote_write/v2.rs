@@ -37,10 +37,21 @@ mod metadata {
 
 /// The keys and lengths around a name or a value, and around a series.
 const FRAME_BYTES: u64 = 8;
-/// Those of the metadata of a metric, and its place among those that were written.
-const METADATA_BYTES: u64 = 96;
+/// Those of the metadata of a metric.
+const METADATA_BYTES: u64 = 40;
+/// The place of a metric's metadata among those that were written, in a set that doubles.
+const DESCRIBED_BYTES: usize = 128;
 
-/// An upper bound for the output of [`expand`] and its other memory, except the table of symbols.
+/// The most that [`expanded_bytes`] and [`expand`] allocate besides the output: the table of symbols, and the set of metadata.
+///
+/// # Errors
+/// When the request has too many symbols, or the bytes are not protobuf.
+pub fn working_bytes(body: &[u8]) -> Result<u64, CodecError> {
+    let counts = Counts::new(body)?;
+    Ok((counts.symbols * size_of::<&[u8]>() + counts.series * DESCRIBED_BYTES) as u64)
+}
+
+/// An upper bound for the output of [`expand`].
 ///
 /// # Errors
 /// When that is beyond the limit, or the bytes are not protobuf.
@@ -120,15 +131,34 @@ impl From<Malformed> for BadReferences {
     }
 }
 
+/// The number of symbols and of series in a request.
+struct Counts {
+    symbols: usize,
+    series: usize,
+}
+
+impl Counts {
+    fn new(body: &[u8]) -> Result<Counts, CodecError> {
+        let mut counts = Counts { symbols: 0, series: 0 };
+        let mut fields = Fields::new(body);
+        while let Some(field) = fields.next()? {
+            counts.symbols += usize::from(field.number == request::SYMBOLS);
+            counts.series += usize::from(field.number == request::TIMESERIES);
+        }
+        if counts.symbols > SYMBOLS_MAX as usize {
+            return Err(CodecError::TooManySymbols { limit: SYMBOLS_MAX });
+        }
+        Ok(counts)
+    }
+}
+
 struct Symbols<'a>(Vec<&'a [u8]>);
 
 impl<'a> Symbols<'a> {
     fn of(body: &'a [u8]) -> Result<Symbols<'a>, CodecError> {
-        let (mut fields, mut symbols) = (Fields::new(body), Vec::new());
+        let mut symbols = Vec::with_capacity(Counts::new(body)?.symbols);
+        let mut fields = Fields::new(body);
         while let Some(symbol) = fields.next_numbered(request::SYMBOLS)? {
-            if symbols.len() >= SYMBOLS_MAX as usize {
-                return Err(CodecError::TooManySymbols { limit: SYMBOLS_MAX });
-            }
             // The first is empty by definition, and a reference that is left out means it.
             symbols.push(if symbols.is_empty() { &[] } else { symbol.bytes()? });
         }

@@ -55,7 +55,7 @@ pub(crate) const CRASHES: [(&str, &str, &str); 14] = [
 
 /// A request that is received at 2027-01-15T08:00:00Z.
 pub(crate) fn builder() -> RequestBuilder {
-    RequestBuilder::new(RECEIVED, usize::MAX)
+    RequestBuilder::new(RECEIVED)
 }
 
 /// The accepted records, and the number of rejected ones.

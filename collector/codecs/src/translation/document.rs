@@ -3,8 +3,8 @@
 //! The line of a logger becomes the body as it is, and [`crate::log_line`] reads its level, message and ids. A shipper's
 //! envelope is opened instead: its message is the body, as if it came from the file, and its other fields are attributes.
 
-use super::{Attributes, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
-use crate::limits::{LINE_NAME_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
+use super::{Attributes, COPIES_OF_LINE, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
+use crate::limits::{LINE_NAME_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
 use crate::log_line::time::{self, Window};
 use basics::Timestamp;
 use model::{Zone, json};
@@ -51,7 +51,14 @@ impl<'t> Document<'t> {
             true
         });
         document.is_envelope &= is_whole.is_some() && document.members <= TRANSLATED_ATTRIBUTES_MAX;
+        // Escapes at most triple real text, so a longer document is too large for a record either way.
+        document.is_envelope &= object.len() as u64 <= 3 * RECORD_BYTES_MAX;
         document
+    }
+
+    /// The working memory that [`Document::write`] needs.
+    pub(crate) fn scratch_bytes(&self) -> usize {
+        if self.is_envelope { COPIES_OF_LINE * self.object.len() } else { 0 }
     }
 
     /// Its time, given the zone of times that name none.

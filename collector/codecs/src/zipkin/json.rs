@@ -1,6 +1,6 @@
 //! Reads a JSON list of spans.
 
-use super::{Endpoint, Span, Text};
+use super::{ADDRESS_BYTES_MAX, Endpoint, Span, Text};
 use crate::CodecError;
 use crate::otlp_json::reader::JsonReader;
 use crate::protobuf::text;
@@ -19,21 +19,22 @@ pub fn from_json(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError
     if reader.first_character() != Some(b'[') {
         return Err(CodecError::OtherProtocol(NO_LIST));
     }
-    out.expect_bytes(body.len());
+    // The copies of strings with escapes.
+    out.hold(body.len())?;
     reader.begin_array()?;
     while reader.next_item()? {
         if reader.first_character() == Some(b'{') {
-            span(&mut reader)?.write(out);
+            span(&mut reader, out)?.write(out)?;
         } else {
             reader.skip_value()?;
             out.unreadable_record();
+            out.check_size()?;
         }
-        out.check_size()?;
     }
     reader.end()
 }
 
-fn span<'a>(reader: &mut JsonReader<'a>) -> Result<Span<'a>, CodecError> {
+fn span<'a>(reader: &mut JsonReader<'a>, out: &mut RequestBuilder) -> Result<Span<'a>, CodecError> {
     let mut span = Span::default();
     each_member(reader, |key, reader| {
         match &*key {
@@ -46,16 +47,12 @@ fn span<'a>(reader: &mut JsonReader<'a>) -> Result<Span<'a>, CodecError> {
             b"duration" => span.duration = whole(&scalar(reader)?),
             b"localEndpoint" => span.local = endpoint(reader)?,
             b"remoteEndpoint" => span.remote = endpoint(reader)?,
-            b"tags" => each_member(reader, |key, reader| {
-                let tag = (key, scalar(reader)?);
-                span.tags.extend((!span.is_oversized()).then_some(tag));
-                Ok(())
-            })?,
+            b"tags" => each_member(reader, |key, reader| span.add_tag(key, scalar(reader)?, out))?,
             b"annotations" if reader.first_character() == Some(b'[') => {
                 reader.begin_array()?;
                 while reader.next_item()? {
-                    let annotation = annotation(reader)?;
-                    span.annotations.extend((!span.is_oversized()).then_some(annotation));
+                    let (time, value) = annotation(reader)?;
+                    span.add_annotation(time, value, out)?;
                 }
             }
             b"binaryAnnotations" => return Err(CodecError::OtherProtocol(VERSION_1)),
@@ -72,7 +69,9 @@ fn endpoint<'a>(reader: &mut JsonReader<'a>) -> Result<Endpoint<'a>, CodecError>
         let value = scalar(reader)?;
         match &*key {
             b"serviceName" => endpoint.service = value,
-            b"ipv4" | b"ipv6" if endpoint.address.is_empty() => endpoint.address = text::lossy(&value).into_owned(),
+            b"ipv4" | b"ipv6" if endpoint.address.is_empty() && value.len() <= ADDRESS_BYTES_MAX => {
+                endpoint.address = text::lossy(&value).into_owned()
+            }
             b"port" => endpoint.port = whole(&value).try_into().unwrap_or(0),
             _ => {}
         }
@@ -124,12 +123,15 @@ fn whole(number: &[u8]) -> u64 {
 }
 
 /// Reads up to 32 hexadecimal digits. Some tracers leave out leading zeros.
-fn id(digits: &[u8]) -> Vec<u8> {
+fn id(digits: &[u8]) -> Text<'static> {
     let number = text::checked(digits).and_then(|digits| u128::from_str_radix(digits, 16).ok());
     number.unwrap_or(0).to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect()
 }
 
 fn kind(name: &[u8]) -> Option<SpanKind> {
+    if name.len() > "PRODUCER".len() {
+        return None;
+    }
     match name.to_ascii_uppercase().as_slice() {
         b"CLIENT" => Some(SpanKind::Client),
         b"SERVER" => Some(SpanKind::Server),

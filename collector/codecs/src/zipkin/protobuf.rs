@@ -17,35 +17,38 @@ const KINDS: [SpanKind; 4] = [SpanKind::Client, SpanKind::Server, SpanKind::Prod
 /// # Errors
 /// When the body is not protobuf, or grows beyond the builder's limit.
 pub fn from_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
-    out.expect_bytes(body.len() + body.len() / 2);
     let mut spans = Fields::new(body);
     while let Some(field) = spans.next_numbered(SPANS)? {
-        match span(field.bytes()?) {
-            Ok(span) => span.write(out),
-            Err(_) => out.unreadable_record(),
+        match span(field.bytes()?, out) {
+            Ok(span) => span.write(out)?,
+            Err(CodecError::Protobuf(_)) => out.unreadable_record(),
+            Err(error) => return Err(error),
         }
         out.check_size()?;
     }
     Ok(())
 }
 
-fn span(message: &[u8]) -> Result<Span<'_>, Malformed> {
+fn span<'a>(message: &'a [u8], out: &mut RequestBuilder) -> Result<Span<'a>, CodecError> {
     let (mut fields, mut span) = (Fields::new(message), Span::default());
     while let Some(field) = fields.next()? {
         match field.number {
-            1 => span.trace_id = field.bytes()?.to_vec(),
-            2 => span.parent_id = field.bytes()?.to_vec(),
-            3 => span.id = field.bytes()?.to_vec(),
+            1 => span.trace_id = field.bytes()?.into(),
+            2 => span.parent_id = field.bytes()?.into(),
+            3 => span.id = field.bytes()?.into(),
             4 => span.kind = (1..).zip(KINDS).find(|(number, _)| Ok(*number) == field.varint()).map(|(_, kind)| kind),
             5 => span.name = field.bytes()?.into(),
             6 => span.timestamp = field.fixed64()?,
             7 => span.duration = field.varint()?,
             8 => span.local = endpoint(field.bytes()?)?,
             9 => span.remote = endpoint(field.bytes()?)?,
-            10 if !span.is_oversized() => span.annotations.push(annotation(field.bytes()?)?),
-            11 if !span.is_oversized() => {
+            10 => {
+                let (time, value) = annotation(field.bytes()?)?;
+                span.add_annotation(time, value, out)?;
+            }
+            11 => {
                 let (key, value) = read_label(field.bytes()?)?;
-                span.tags.push((key.into(), value.into()));
+                span.add_tag(key.into(), value.into(), out)?;
             }
             _ => {}
         }

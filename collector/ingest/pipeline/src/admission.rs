@@ -401,32 +401,33 @@ impl Ingest {
         let mut plain_bytes = plain.len() as u64;
         let limits = self.limits(tenant, received_at);
         let (mut message, mut validation, json_remarks) = match format {
-            Format::Protobuf => {
-                let validation = codecs::otlp::records::validate(&plain, &limits, received_at)?;
-                (plain, validation, Vec::new())
-            }
-            Format::RemoteWrite => {
-                let validation = codecs::remote_write::validate(&plain, &limits)?;
+            Format::Protobuf | Format::RemoteWrite => {
+                let validation = self.validate(format, &plain, &limits, received_at, &mut reservation)?;
                 (plain, validation, Vec::new())
             }
             Format::RemoteWrite2 => {
-                let (held, growth) = (reservation.bytes(), v2::expanded_bytes(&plain)?);
-                self.grow(&mut reservation, held + growth)?;
+                let held = reservation.bytes();
+                let working_bytes = v2::working_bytes(&plain)?;
+                self.grow(&mut reservation, held + working_bytes)?;
+                let growth = v2::expanded_bytes(&plain)?;
+                self.grow(&mut reservation, held + working_bytes + growth)?;
                 let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
                 v2::expand(&plain, &mut message)?;
+                reservation.shrink_to(held + growth);
                 // A quota costs the same in both versions, and so limits the work that symbols can cause.
                 plain_bytes = plain_bytes.max(message.len() as u64);
-                let validation = codecs::remote_write::validate(&message, &limits)?;
+                let validation = self.validate(format, &message, &limits, received_at, &mut reservation)?;
                 (Bytes::from(message), validation, Vec::new())
             }
             Format::Json => {
-                let held = reservation.bytes();
-                self.grow(&mut reservation, held + json_growth_bytes(self.signal, &plain))?;
+                let held = reservation.bytes() + json_growth_bytes(self.signal, &plain);
+                self.grow(&mut reservation, held + codecs::otlp_json::working_bytes(plain.len()))?;
                 let mut message = Vec::new();
                 let notes = codecs::otlp_json::to_protobuf(&plain, &limits, &mut message);
                 let notes = notes.map_err(|error| self.mask_error(error))?;
                 drop(plain);
-                let mut validation = codecs::otlp::records::validate(&message, &limits, received_at)?;
+                reservation.shrink_to(held);
+                let mut validation = self.validate(format, &message, &limits, received_at, &mut reservation)?;
                 validation.notes.invalid_trace_ids += notes.invalid_trace_ids;
                 validation.notes.invalid_span_ids += notes.invalid_span_ids;
                 let warnings = notes.warnings.into_iter().map(|warning| self.mask_text(warning)).collect();
@@ -435,10 +436,13 @@ impl Ingest {
         };
         let is_separated = validation.has_joined_lines;
         if is_separated {
+            // Lines are read again, and the result is validated while the first verdict still exists.
             let held = reservation.bytes();
-            self.grow(&mut reservation, held + joined::separated_bytes_max(message.len()) as u64)?;
+            let working_bytes = 2 * Validation::working_bytes(message.len());
+            self.grow(&mut reservation, held + working_bytes)?;
+            let separated_bytes = joined::separated_bytes_max(&message)? as u64;
+            self.grow(&mut reservation, held + working_bytes + separated_bytes)?;
             let separated = Bytes::from(joined::separate(&message)?);
-            reservation.shrink_to(held + separated.len() as u64);
             // At the limits of a request, the lines stay joined.
             if let Ok(again) = codecs::otlp::records::validate(&separated, &limits, received_at)
                 && separated.len() as u64 <= self.request_bytes_max()
@@ -447,11 +451,12 @@ impl Ingest {
                 (format, coding, raw, message) =
                     (Format::Protobuf, Coding::Identity, vec![separated.clone()], separated);
             }
+            reservation.shrink_to(held + separated_bytes);
         }
         let rules = self.rules_of(tenant);
         if rules.is_none() {
             let held = reservation.bytes();
-            self.grow(&mut reservation, held + validation.head_bytes)?;
+            self.grow(&mut reservation, held + validation.decoding_bytes)?;
         }
         // Only requests about to be stored are charged. Masking comes later, so that a tenant over its quota costs little.
         let cost = Cost { bytes: plain_bytes, records: u64::from(validation.received) };
@@ -514,6 +519,25 @@ impl Ingest {
         // Prometheus sends metadata, and at times exemplars, in requests without samples.
         let is_empty = pending.records == 0 && validation.written.exemplars == 0 && !validation.has_metadata;
         Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
+    }
+
+    /// Validates a message in protobuf, and reserves the memory for that meanwhile. `format` is the one in which it came.
+    pub(crate) fn validate(
+        &self,
+        format: Format,
+        message: &[u8],
+        limits: &RecordLimits,
+        received_at: Timestamp,
+        reservation: &mut Reservation,
+    ) -> Result<Validation, IngestError> {
+        let held = reservation.bytes();
+        self.grow(reservation, held + Validation::working_bytes(message.len()))?;
+        let validation = match format {
+            Format::Protobuf | Format::Json => codecs::otlp::records::validate(message, limits, received_at),
+            Format::RemoteWrite | Format::RemoteWrite2 => codecs::remote_write::validate(message, limits),
+        };
+        reservation.shrink_to(held);
+        Ok(validation?)
     }
 
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if

@@ -189,10 +189,7 @@ impl TenantRules<'_> {
 
         // The verdict is that on the request as it came, although markers may make a record longer.
         let limits = RecordLimits { record_bytes_max: u64::MAX, ..crate::writer::replay_limits(self.ingest.signal()) };
-        let masked_validation = match form {
-            RequestForm::Otlp(_) => codecs::otlp::records::validate(&message, &limits, received_at)?,
-            RequestForm::RemoteWrite => codecs::remote_write::validate(&message, &limits)?,
-        };
+        let masked_validation = self.ingest.validate(format, &message, &limits, received_at, reservation)?;
         assert_eq!(
             masked_validation.received as usize + ordinals.len(),
             validation.received as usize,
@@ -204,7 +201,7 @@ impl TenantRules<'_> {
         let packed = deflate(coding, &message).map(Bytes::from);
         let held = masked_bytes + packed.as_ref().map_or(0, |packed| packed.len() as u64);
         reservation.shrink_to(held);
-        self.ingest.grow(reservation, held + masked_validation.head_bytes)?;
+        self.ingest.grow(reservation, held + masked_validation.decoding_bytes)?;
 
         let mut rejected = BTreeMap::new();
         validation.rejected.iter().for_each(|rejection| *rejected.entry(rejection.reason).or_default() += 1);
@@ -230,7 +227,7 @@ impl TenantRules<'_> {
         let Some(first) = self.drops.first() else { return Ok(Vec::new()) };
         let (signal, budget, held) = (first.rule.signal, self.ingest.budget(), reservation.bytes());
         // The decoded columns and their batches exist side by side for a moment.
-        self.ingest.grow(reservation, held + 2 * validation.head_bytes)?;
+        self.ingest.grow(reservation, held + validation.decoding_bytes + validation.head_bytes)?;
         let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
         self.ingest.complete(&mut decoded, self.tenant, received_at, validation.head_bytes);
         let kept = crate::writer::kept_ordinals(validation.received - rejected_count(validation), ordinals);

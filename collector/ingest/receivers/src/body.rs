@@ -1,7 +1,7 @@
 //! Reads a request body under the memory budget.
 //!
 //! Always true: an incomplete body reserves at most twice the bytes that have arrived. A length that is only claimed
-//! takes no memory from other requests.
+//! takes no memory from other requests. The incomplete bodies of one port leave half of the budget to the other ports.
 
 use crate::limits::{
     INFLATERS_PER_TENANT_MIN, INLINE_BYTES_MAX, PIECE_BYTES, STEP_BYTES, SWELLING_BYTES, SWELLING_MAX,
@@ -22,8 +22,9 @@ use tokio::sync::Semaphore;
 #[derive(Debug, Clone)]
 pub(crate) struct BodyAllowance {
     pub(crate) body: BodyLimits,
-    /// Limits concurrent long decompressions and maskings. Each takes a thread and, for zstd, a window of up to 8 MiB that is not
-    /// charged.
+    /// The tenant's part of what the bodies of one port may take while they arrive.
+    pub(crate) arriving: MemoryBudget,
+    /// Limits concurrent long decompressions and maskings, each of which takes a thread.
     inflaters: Arc<Semaphore>,
 }
 
@@ -31,7 +32,22 @@ impl BodyAllowance {
     pub(crate) fn new(budget: MemoryBudget, bytes_max: u64) -> BodyAllowance {
         let workers = tokio::runtime::Handle::try_current().map_or(0, |runtime| runtime.metrics().num_workers());
         let inflaters = Arc::new(Semaphore::new(workers.max(INFLATERS_PER_TENANT_MIN)));
-        BodyAllowance { body: BodyLimits { budget, bytes_max }, inflaters }
+        BodyAllowance { arriving: budget.clone(), body: BodyLimits { budget, bytes_max }, inflaters }
+    }
+
+    fn while_arriving(&self) -> BodyLimits {
+        BodyLimits { budget: self.arriving.clone(), bytes_max: self.body.bytes_max }
+    }
+
+    /// Takes a complete body out of its port's share.
+    fn take_over(&self, arrived: Reservation) -> Result<Reservation, CollectError> {
+        if let Some(reservation) = self.body.budget.try_reserve(arrived.bytes()) {
+            return Ok(reservation);
+        }
+        // Two reservations for one body do not fit. If one does not either, the body is dropped at once.
+        let bytes = arrived.bytes();
+        drop(arrived);
+        self.body.budget.try_reserve(bytes).ok_or(CollectError::Memory { limit_bytes: self.body.budget.limit_bytes() })
     }
 
     /// Waits until the tenant may take another thread for long work.
@@ -119,8 +135,8 @@ where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Display,
 {
-    let (raw, reservation) = collect(body, claimed_bytes, &allowance.body).await?;
-    inflate(raw, coding, allowance, reservation).await
+    let (raw, arrived) = collect(body, claimed_bytes, &allowance.while_arriving()).await?;
+    inflate(raw, coding, allowance, allowance.take_over(arrived)?).await
 }
 
 /// Reads a gRPC body: exactly one length-prefixed message (gRPC over HTTP/2, "Length-Prefixed-Message").
@@ -135,7 +151,7 @@ where
     B::Error: Display,
 {
     const PREFIX_BYTES: usize = 5;
-    let limits = &allowance.body;
+    let limits = &allowance.while_arriving();
     let mut start = BytesMut::new();
     while start.len() < PREFIX_BYTES {
         match next_data(&mut body).await? {
@@ -162,7 +178,7 @@ where
     let message = Prefixed { first: Some(start.freeze()), rest: body, left_bytes: declared_bytes };
     let raw = message.collect(&mut reservation, limits).await?;
     reservation.shrink_to(raw.len() as u64);
-    Ok((inflate(raw, coding, allowance, reservation).await?, coding))
+    Ok((inflate(raw, coding, allowance, allowance.take_over(reservation)?).await?, coding))
 }
 
 /// A gRPC message of which some bytes were read along with its prefix.
@@ -220,6 +236,7 @@ async fn inflate(
     }
     let mut work = Inflating {
         inflater: Inflater::new(coding, limits.bytes_max),
+        coding,
         plain: Inflated::in_pieces_of(PIECE_BYTES),
         raw: &raw,
         input: &raw,
@@ -259,6 +276,7 @@ async fn inflate(
 /// A decompression under way.
 struct Inflating<'a> {
     inflater: Inflater,
+    coding: Coding,
     plain: Inflated,
     raw: &'a [u8],
     input: &'a [u8],
@@ -283,7 +301,8 @@ impl Inflating<'_> {
     fn run(&mut self, reservation: &mut Reservation) -> Result<InflatePause, CodecError> {
         let was_long = self.is_long();
         loop {
-            let wanted_bytes = self.raw.len() as u64 + self.plain.bytes_after_step();
+            let library_bytes = Inflater::working_bytes(self.coding, self.plain.len() as u64);
+            let wanted_bytes = self.raw.len() as u64 + self.plain.bytes_after_step() + library_bytes;
             if !reservation.try_grow_to(wanted_bytes) {
                 return Ok(InflatePause::Memory { wanted_bytes });
             }

@@ -9,7 +9,8 @@ use crate::limits::BULK_REASONS_MAX;
 use crate::otlp_http::coding_of;
 use crate::receiver::{ReceiverState, ReplyBody};
 use crate::refused_requests::with_message;
-use crate::translated::{is_all_rejected, refused, reply, with_rejections};
+use crate::translated::{Admitted, TranslationResult, is_all_rejected, refused, reply, with_rejections};
+use basics::Reservation;
 use bytes::Bytes;
 use codecs::elasticsearch::{self, Item};
 use http::header::ACCEPT;
@@ -18,11 +19,21 @@ use http_body::Body;
 use percent_encoding::percent_decode_str;
 use pipeline::{Protocol, Receipt, Telemetry};
 use serde_json::json;
+use service::server::paid;
 use std::fmt::Display;
 
 const PREFIX: &str = "/elasticsearch";
 const WAY_IN: (Telemetry, Protocol) = (Telemetry::Logs, Protocol::Elasticsearch);
 const NO_DOCUMENT: &str = "only the actions index and create are supported, each with a document on the next line";
+
+/// An item of a bulk response that has failed without a reason, which is longer than a successful one.
+const ITEM_BYTES: usize = r#"{"create":{"status":400,"error":{}}},"#.len();
+
+impl TranslationResult for Vec<Item> {
+    fn response_bytes(&self) -> u64 {
+        (self.capacity() * size_of::<Item>() + self.len() * ITEM_BYTES) as u64
+    }
+}
 
 /// What a path is for.
 enum Target<'p> {
@@ -64,12 +75,14 @@ where
         Some(Target::Bulk { index }) => {
             let translate = |body: &[u8], out: &mut _| elasticsearch::from_bulk(body, &decoded(index), out);
             let outcome = shared.receive(request, WAY_IN, coding, translate).await;
-            outcome.map(|(items, receipt)| with_rejections(bulk_reply(&items, &receipt), &receipt))
+            outcome.map(|Admitted { result, receipt, response_memory }| {
+                with_rejections(bulk_reply(&result, &receipt, response_memory), &receipt)
+            })
         }
         Some(Target::Document { index }) => {
             let translate = |body: &[u8], out: &mut _| elasticsearch::from_document(body, &decoded(index), out);
             let outcome = shared.receive(request, WAY_IN, coding, translate).await;
-            outcome.map(|((), receipt)| with_rejections(document_reply(&decoded(index), &receipt), &receipt))
+            outcome.map(|Admitted { receipt, .. }| with_rejections(document_reply(&decoded(index), &receipt), &receipt))
         }
     };
     answered.unwrap_or_else(|error| refused(shared, &error, failure))
@@ -100,7 +113,7 @@ fn target_of(path: &str) -> Option<Target<'_>> {
 }
 
 /// An item fails only if no document of its request is stored, or it has none.
-fn bulk_reply(items: &[Item], receipt: &Receipt) -> Response<ReplyBody> {
+fn bulk_reply(items: &[Item], receipt: &Receipt, memory: Reservation) -> Response<ReplyBody> {
     let failed =
         |reason: &str| json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } });
     let is_rejected = is_all_rejected(receipt);
@@ -108,6 +121,10 @@ fn bulk_reply(items: &[Item], receipt: &Receipt) -> Response<ReplyBody> {
     let (of_other, has_errors) =
         (failed(NO_DOCUMENT).to_string(), is_rejected || items.iter().any(|item| !item.is_record));
     let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
+    // The reasons of the first failures have a fixed limit, and are not charged.
+    let reason_bytes =
+        if has_errors { BULK_REASONS_MAX.min(items.len()) * of_record.len().max(of_other.len()) } else { 0 };
+    body.reserve_exact(items.len() * ITEM_BYTES + reason_bytes + 1);
     let mut failures = 0;
     for item in items {
         let is_failure = is_rejected || !item.is_record;
@@ -120,7 +137,7 @@ fn bulk_reply(items: &[Item], receipt: &Receipt) -> Response<ReplyBody> {
         body.extend(["{\"", item.action.name(), "\":", outcome, "},"]);
     }
     body.pop();
-    json_reply(StatusCode::OK, body + "]}")
+    json_reply(StatusCode::OK, paid((body + "]}").into(), memory))
 }
 
 fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {
@@ -133,7 +150,7 @@ fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {
     )
 }
 
-fn json_reply(status: StatusCode, body: String) -> Response<ReplyBody> {
+fn json_reply(status: StatusCode, body: impl Into<Bytes>) -> Response<ReplyBody> {
     let mut reply = reply(status, "application/json", body.into());
     reply.headers_mut().insert("x-elastic-product", HeaderValue::from_static("Elasticsearch"));
     reply

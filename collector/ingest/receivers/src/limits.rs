@@ -44,15 +44,28 @@ pub(crate) const SENDER_WAIT: Duration = Duration::from_secs(4);
 pub(crate) const ATTEMPT_PAUSE_MIN: Duration = Duration::from_millis(50);
 /// See [`ATTEMPT_PAUSE_MIN`].
 pub(crate) const ATTEMPT_PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The memory for a translation, in quarters of the body's length. The second is tried if the first is too little, as for
-/// many short lines; beyond it the request is refused as too large.
-pub(crate) const TRANSLATION_QUARTERS: [usize; 2] = [5, 32];
-/// What a translation may take in addition.
+/// The limit of a translation at its first attempt, in quarters of the body's length. Most requests fit.
+pub(crate) const TRANSLATION_QUARTERS: usize = 5;
+/// What that limit has in addition.
 pub(crate) const TRANSLATION_SPARE_BYTES: usize = 16 * 1024;
+/// Each further attempt has at least this many times the limit of the one before, as many short lines need it.
+pub(crate) const TRANSLATION_GROWTH: usize = 3;
+/// The last attempt has this part of the memory budget as its limit. Beyond it the request is refused as too large.
+pub(crate) const TRANSLATION_SHARE_OF_BUDGET: u64 = 4;
+/// The bodies that are still arriving at one port take at most this part of the memory budget. Further ones wait briefly, and are
+/// then refused with a retry hint.
+pub(crate) const ARRIVING_SHARE_OF_BUDGET: u64 = 2;
 /// Most items of a bulk response that give a reason for their failure; further ones only have their status.
 pub(crate) const BULK_REASONS_MAX: usize = 100;
-/// Syslog messages are admitted together once they have this size, or the first of them this age.
-pub(crate) const SYSLOG_BATCH_BYTES: usize = 256 * 1024;
+/// Syslog messages are admitted together once their translation takes this much memory, or the first of them has this age.
+pub(crate) const SYSLOG_BATCH_BYTES: usize = 640 * 1024;
+/// A syslog listener has two shares of the memory budget, each of this part: one for its batches, and one for long messages that
+/// are unfinished. Without memory it stops reading connections, and drops datagrams.
+pub(crate) const SYSLOG_SHARE_OF_BUDGET: u64 = 16;
+/// An unfinished message up to this length needs no share, so that long ones cannot hold up ordinary senders.
+pub(crate) const SYSLOG_SHORT_MESSAGE_BYTES: usize = 8 * 1024;
+/// A message that is still unfinished after this time is stored as far as it has arrived. Its rest becomes another record.
+pub(crate) const SYSLOG_MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// See [`SYSLOG_BATCH_BYTES`]. A sender that pauses for this long has also ended its message.
 pub(crate) const SYSLOG_LINGER: Duration = Duration::from_millis(100);
 /// What a syslog connection reads at once.
@@ -62,7 +75,7 @@ pub(crate) const DATAGRAM_BYTES_MAX: usize = 65_536;
 /// The receive buffer that a UDP listener asks the system for. Linux grants at most `net.core.rmem_max`.
 pub(crate) const UDP_BUFFER_BYTES: usize = 8 * 1024 * 1024;
 /// Most batches of datagrams that wait for admission; further ones are dropped and counted.
-pub(crate) const UDP_BATCHES_MAX: usize = 64;
+pub(crate) const UDP_BATCHES_MAX: usize = 256;
 /// Most time for a TLS handshake of syslog; then the connection is closed.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// At a stop, how long a syslog connection goes on reading what its sender has already written.

@@ -4,12 +4,12 @@
 //! refuses an oversized message before our code runs, with a status that OTLP defines as retryable.
 
 use crate::body::{BodyAllowance, BodyError, ReservedBody};
-use crate::limits::{STORE_POLL_INTERVAL, STORE_WAIT};
+use crate::limits::{ARRIVING_SHARE_OF_BUDGET, STORE_POLL_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::refused_requests::{Sender, reason_of};
 use crate::retry_hint::{self, RetryHints};
 use crate::{elasticsearch, health, loki_push, marks, otlp_grpc, otlp_http, remote_write, zipkin};
-use basics::{ErrorClass, TenantId, TenantName};
+use basics::{ErrorClass, MemoryBudget, TenantId, TenantName};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use http::{HeaderMap, Request, Response};
@@ -38,25 +38,58 @@ pub struct Receiver {
     pub(crate) shared: Arc<ReceiverState>,
 }
 
+/// The state of one listener. All but its share of the memory is common to all listeners.
+#[derive(Clone)]
 pub(crate) struct ReceiverState {
     logs: Arc<Ingest>,
     spans: Arc<Ingest>,
     metrics: Arc<Ingest>,
-    allowances: Mutex<HashMap<TenantId, BodyAllowance>>,
+    allowances: Arc<Mutex<HashMap<TenantId, BodyAllowance>>>,
+    arriving: Arc<ArrivingBodies>,
     /// For each signal, the requests that wait for its store. Only the first of them polls it.
-    waiting_lines: [tokio::sync::Mutex<()>; Telemetry::ALL.len()],
-    pub(crate) hints: RetryHints,
-    pub(crate) new_tenants: NewTenants,
+    waiting_lines: Arc<[tokio::sync::Mutex<()>; Telemetry::ALL.len()]>,
+    pub(crate) hints: Arc<RetryHints>,
+    pub(crate) new_tenants: Arc<NewTenants>,
+}
+
+/// The memory for the bodies that are still arriving at one listener.
+struct ArrivingBodies {
+    share: MemoryBudget,
+    by_tenant: Mutex<HashMap<TenantId, MemoryBudget>>,
+}
+
+impl ArrivingBodies {
+    fn new(budget: &MemoryBudget) -> Arc<ArrivingBodies> {
+        let share = budget.share(budget.limit_bytes() / ARRIVING_SHARE_OF_BUDGET);
+        Arc::new(ArrivingBodies { share, by_tenant: Mutex::default() })
+    }
+
+    fn share_of(&self, tenant: TenantId) -> MemoryBudget {
+        self.by_tenant.lock().entry(tenant).or_insert_with(|| self.share.fair_share()).clone()
+    }
 }
 
 impl Receiver {
     /// A receiver in front of the admission of logs, spans and metrics.
     pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> Receiver {
-        let (allowances, waiting_lines) = (Mutex::default(), Default::default());
-        let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
-        Receiver {
-            shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, waiting_lines, hints, new_tenants }),
-        }
+        let state = ReceiverState {
+            arriving: ArrivingBodies::new(logs.budget()),
+            logs,
+            spans,
+            metrics,
+            allowances: Arc::default(),
+            waiting_lines: Arc::default(),
+            hints: Arc::default(),
+            new_tenants: Arc::new(NewTenants::new()),
+        };
+        Receiver { shared: Arc::new(state) }
+    }
+
+    /// A receiver for another listener. It has its own share of the memory for bodies that are still arriving.
+    #[must_use]
+    pub fn for_listener(&self) -> Receiver {
+        let arriving = ArrivingBodies::new(self.shared.logs.budget());
+        Receiver { shared: Arc::new(ReceiverState { arriving, ..ReceiverState::clone(&self.shared) }) }
     }
 
     /// Answers one request. It never fails, since each protocol has a response for every failure.
@@ -217,7 +250,9 @@ impl ReceiverState {
     /// The resources for one tenant's bodies, limited so that its unfinished bodies leave memory for other tenants.
     pub(crate) fn allowance(&self, tenant: TenantId) -> BodyAllowance {
         let new = || BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
-        self.allowances.lock().entry(tenant).or_insert_with(new).clone()
+        let mut allowance = self.allowances.lock().entry(tenant).or_insert_with(new).clone();
+        allowance.arriving = self.arriving.share_of(tenant);
+        allowance
     }
 
     /// The admission of a signal.

@@ -9,7 +9,10 @@
 //! Start at [`ReceiverState::receive`].
 
 use crate::body::{self, BodyError, CountedBody, ReservedBody, off_the_loop};
-use crate::limits::{ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SENDER_WAIT, TRANSLATION_QUARTERS, TRANSLATION_SPARE_BYTES};
+use crate::limits::{
+    ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SENDER_WAIT, TRANSLATION_GROWTH, TRANSLATION_QUARTERS,
+    TRANSLATION_SHARE_OF_BUDGET, TRANSLATION_SPARE_BYTES,
+};
 use crate::otlp_http::content_length;
 use crate::receiver::{ReceiveError, Receiver, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
@@ -23,6 +26,7 @@ use http::{HeaderMap, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Full};
 use pipeline::{Format, IngestError, Protocol, Receipt, RefuseReason, Submission, Telemetry};
+use service::server::BodyLimits;
 use service::{Caller, CollectError};
 use std::fmt::Display;
 use std::time::Duration;
@@ -41,6 +45,26 @@ pub(crate) struct Translated {
     pub(crate) message: Bytes,
     /// Covers the message while it waits.
     pub(crate) reservation: Reservation,
+}
+
+/// What a translation tells the protocol's response.
+pub(crate) trait TranslationResult {
+    /// The memory that it and the response take, where that depends on the request.
+    fn response_bytes(&self) -> u64;
+}
+
+impl TranslationResult for () {
+    fn response_bytes(&self) -> u64 {
+        0
+    }
+}
+
+/// A request that was translated and admitted.
+pub(crate) struct Admitted<T> {
+    pub(crate) result: T,
+    pub(crate) receipt: Receipt,
+    /// Covers [`TranslationResult::response_bytes`].
+    pub(crate) response_memory: Reservation,
 }
 
 /// Why a scrape was not stored.
@@ -74,13 +98,13 @@ impl Receiver {
 
 impl ReceiverState {
     /// Reads, translates and admits a request. `coding` is `None` if the request has an unknown one.
-    pub(crate) async fn receive<B, T>(
+    pub(crate) async fn receive<B, T: TranslationResult>(
         &self,
         mut request: Request<B>,
         (signal, protocol): (Telemetry, Protocol),
         coding: Option<Coding>,
         translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
-    ) -> Result<(T, Receipt), ReceiveError>
+    ) -> Result<Admitted<T>, ReceiveError>
     where
         B: Body<Data = Bytes> + Unpin,
         B::Error: Display,
@@ -92,43 +116,34 @@ impl ReceiverState {
         };
         let claimed_bytes = content_length(request.headers());
         let mut unread = CountedBody::new(request.into_body());
+        let allowance = self.allowance(tenant);
         let read = async {
-            let body = body::read(&mut unread, claimed_bytes, coding, &self.allowance(tenant)).await?;
-            self.translate((signal, protocol), tenant, body, translate).await
+            let ReservedBody { raw, plain, mut reservation } =
+                body::read(&mut unread, claimed_bytes, coding, &allowance).await?;
+            drop(raw);
+            reservation.shrink_to(plain.len() as u64);
+            let limits = &allowance.body;
+            let new_builder = || RequestBuilder::new(self.ingest(signal).now());
+            let (result, message) =
+                translate_within(limits, &mut reservation, plain.len(), new_builder, |out| translate(&plain, out))
+                    .await?;
+            drop(plain);
+            if message.len() as u64 > limits.bytes_max {
+                return Err(CodecError::TranslationTooLarge { limit_bytes: limits.bytes_max }.into());
+            }
+            // A response must not fail for memory once the records are stored.
+            let kept_bytes = message.capacity() as u64 + result.response_bytes();
+            reservation.shrink_to(kept_bytes);
+            limits.grow(&mut reservation, kept_bytes).await?;
+            let response_memory = reservation.split_off(result.response_bytes());
+            Ok((result, response_memory, Translated { signal, protocol, message: message.into(), reservation }))
         };
-        let (found, request) = read.await.map_err(|error| {
+        let (result, response_memory, request) = read.await.map_err(|error| {
             self.count_unread(signal, tenant, unread.read_bytes(), &error);
             ReceiveError::Body(error)
         })?;
-        Ok((found, self.admit_within(&request, (&caller, tenant), SENDER_WAIT).await?))
-    }
-
-    async fn translate<T>(
-        &self,
-        (signal, protocol): (Telemetry, Protocol),
-        tenant: TenantId,
-        ReservedBody { raw, plain, mut reservation }: ReservedBody,
-        translate: impl Fn(&[u8], &mut RequestBuilder) -> Result<T, CodecError>,
-    ) -> Result<(T, Translated), BodyError> {
-        drop(raw);
-        reservation.shrink_to(plain.len() as u64);
-        let limits = self.allowance(tenant).body;
-        let request_bytes_max = usize::try_from(limits.bytes_max).unwrap_or(usize::MAX);
-        for quarters in TRANSLATION_QUARTERS {
-            let bytes_max = (plain.len() / 4 * quarters + TRANSLATION_SPARE_BYTES).min(request_bytes_max);
-            // The records are copied once, when they are grouped by resource.
-            limits.grow(&mut reservation, (plain.len() + 2 * bytes_max) as u64).await?;
-            let mut out = RequestBuilder::new(self.ingest(signal).now(), bytes_max);
-            match off_the_loop(plain.len(), || translate(&plain, &mut out).map(|found| (found, out.finish()))) {
-                Ok((found, message)) => {
-                    reservation.shrink_to(message.len() as u64);
-                    return Ok((found, Translated { signal, protocol, message: message.into(), reservation }));
-                }
-                Err(CodecError::TooMuchMemory { .. }) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Err(limits.too_large().into())
+        let receipt = self.admit_within(&request, (&caller, tenant), SENDER_WAIT).await?;
+        Ok(Admitted { result, receipt, response_memory })
     }
 
     /// Admits a request, and repeats that after retryable errors for up to `within`.
@@ -189,6 +204,34 @@ impl ReceiverState {
     }
 }
 
+/// Runs a translation of about `input_bytes` within the memory budget, and repeats it with a higher limit while it needs one.
+///
+/// `reservation` covers the input. Afterwards it also covers what the last attempt was allowed, until the caller shrinks it.
+pub(crate) async fn translate_within<T>(
+    limits: &BodyLimits,
+    reservation: &mut Reservation,
+    input_bytes: usize,
+    new_builder: impl Fn() -> RequestBuilder,
+    translate: impl Fn(&mut RequestBuilder) -> Result<T, CodecError>,
+) -> Result<(T, Vec<u8>), BodyError> {
+    let held_bytes = reservation.bytes();
+    let highest = usize::try_from(limits.budget.limit_bytes() / TRANSLATION_SHARE_OF_BUDGET).unwrap_or(usize::MAX);
+    let mut bytes_max = (input_bytes / 4 * TRANSLATION_QUARTERS + TRANSLATION_SPARE_BYTES).min(highest);
+    loop {
+        limits.grow(reservation, held_bytes + RequestBuilder::memory_bytes(bytes_max)).await?;
+        let translated = off_the_loop(input_bytes.max(bytes_max / 2), || {
+            let mut out = new_builder().limited_to(bytes_max);
+            translate(&mut out).map(|result| (result, out.finish()))
+        });
+        let Err(CodecError::TooMuchMemory { needed_bytes, .. }) = translated else { return Ok(translated?) };
+        let needed_bytes = usize::try_from(needed_bytes).unwrap_or(usize::MAX);
+        if needed_bytes > highest {
+            return Err(CodecError::TranslationTooLarge { limit_bytes: highest as u64 }.into());
+        }
+        bytes_max = (needed_bytes + needed_bytes / 4).max(TRANSLATION_GROWTH * bytes_max).min(highest);
+    }
+}
+
 /// True when the request had records, and none of them is stored.
 pub(crate) fn is_all_rejected(receipt: &Receipt) -> bool {
     receipt.rejected > 0 && receipt.rejected >= receipt.received
@@ -197,14 +240,14 @@ pub(crate) fn is_all_rejected(receipt: &Receipt) -> bool {
 /// Answers in plain text, as Loki and Zipkin do.
 pub(crate) fn text_outcome(
     shared: &ReceiverState,
-    outcome: Result<((), Receipt), ReceiveError>,
+    outcome: Result<Admitted<()>, ReceiveError>,
     success: StatusCode,
 ) -> Response<ReplyBody> {
     match outcome {
-        Ok(((), receipt)) if is_all_rejected(&receipt) => {
+        Ok(Admitted { receipt, .. }) if is_all_rejected(&receipt) => {
             with_rejections(text_failure(StatusCode::BAD_REQUEST, &receipt.message), &receipt)
         }
-        Ok(((), receipt)) => with_rejections(empty_reply(success), &receipt),
+        Ok(Admitted { receipt, .. }) => with_rejections(empty_reply(success), &receipt),
         Err(error) => refused(shared, &error, text_failure),
     }
 }

@@ -92,7 +92,9 @@ impl<'a> Validator<'a> {
         findings.lacks_severity = !(1..=24).contains(&severity);
         findings.may_be_line = is_structured || findings.lacks_severity && findings.attributes > 0;
         findings.may_be_crash = crash::may_be_in(text);
-        findings.is_joined = findings.may_be_crash && severity == 0 && joined::split(text).is_some();
+        // A longer record is rejected, and its line is not worth the copies.
+        let may_be_accepted = message.len() as u64 <= self.limits.record_bytes_max;
+        findings.is_joined = findings.may_be_crash && severity == 0 && may_be_accepted && joined::split(text).is_some();
         let has_nested_values = findings.weight.nodes > u64::from(findings.attributes) + 1;
         if (findings.may_be_line || has_nested_values) && self.lines.may_add_streams() {
             findings.may_have_kubernetes = KUBERNETES.find(message).is_some();

@@ -15,12 +15,18 @@ use std::collections::BTreeMap;
 /// The resource and scope of a record in its request.
 pub(super) struct RecordOrigin<'a, 'w> {
     table: &'w mut StreamTable<'a>,
-    resource: u32,
-    /// The resource without a scope.
-    resource_stream: &'w Stream,
+    resource: &'w mut Resource<'a>,
     /// Until its stream has a number.
     scope: Option<Description<'a>>,
     number: u32,
+}
+
+/// The resource of a ResourceLogs.
+struct Resource<'a> {
+    description: Description<'a>,
+    /// Its number, and a stream of it without a scope. It is read for its first accepted record, since validation charges nothing
+    /// for a resource without any.
+    read: Option<(u32, Stream)>,
 }
 
 impl RecordOrigin<'_, '_> {
@@ -28,7 +34,7 @@ impl RecordOrigin<'_, '_> {
     #[inline]
     pub(super) fn stream(&mut self, streams: &mut Vec<Stream>) -> Result<u32, CodecError> {
         if let Some(scope) = self.scope.take() {
-            self.number = self.table.stream(self.resource, self.resource_stream, scope, streams)?;
+            self.number = self.table.stream(self.resource, scope, streams)?;
         }
         Ok(self.number)
     }
@@ -55,26 +61,16 @@ fn each_of_resource<'a>(
     take: &mut impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), CodecError>,
 ) -> Result<(), CodecError> {
     // The resource may come after the records that it belongs to, so it is looked for first.
-    let mut description = Description::default();
-    let mut fields = Fields::new(message);
-    while let Some(field) = fields.next()? {
-        match field.number {
-            resource_records::RESOURCE => description.pieces.push(field.bytes()?),
-            resource_records::SCHEMA_URL => description.schema_url = field.bytes()?,
-            _ => {}
-        }
-    }
-    let resource_stream = read_resource(&description)?;
-    let resource = table.resource(description);
+    let description = Description::new(message, resource_records::RESOURCE, resource_records::SCHEMA_URL)?;
+    let mut resource = Resource { description, read: None };
     let mut fields = Fields::new(message);
     while let Some(field) = fields.next()? {
         if field.number != resource_records::SCOPES {
             continue;
         }
         let message = field.bytes()?;
-        let scope = Some(scope_of(message)?);
-        let mut place =
-            RecordOrigin { table: &mut *table, resource, resource_stream: &resource_stream, scope, number: 0 };
+        let scope = Some(Description::new(message, scope_records::SCOPE, scope_records::SCHEMA_URL)?);
+        let mut place = RecordOrigin { table: &mut *table, resource: &mut resource, scope, number: 0 };
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
             if field.number == scope_records::RECORDS {
@@ -85,25 +81,58 @@ fn each_of_resource<'a>(
     Ok(())
 }
 
-fn scope_of(message: &[u8]) -> Result<Description<'_>, Malformed> {
-    let mut description = Description::default();
-    let mut fields = Fields::new(message);
-    while let Some(field) = fields.next()? {
-        match field.number {
-            scope_records::SCOPE => description.pieces.push(field.bytes()?),
-            scope_records::SCHEMA_URL => description.schema_url = field.bytes()?,
-            _ => {}
-        }
-    }
-    Ok(description)
-}
-
-/// The messages that describe a resource or a scope. More than one when it was sent in pieces, which merge.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
+/// The messages that describe a resource or a scope.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Description<'a> {
-    pieces: Vec<&'a [u8]>,
+    pieces: Pieces<'a>,
     schema_url: &'a [u8],
 }
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Pieces<'a> {
+    None,
+    One(&'a [u8]),
+    /// It was sent in pieces, which merge. They are the fields `number` of `outer`.
+    Several {
+        outer: &'a [u8],
+        number: u32,
+    },
+}
+
+impl<'a> Description<'a> {
+    /// Finds the fields with these numbers in a ResourceLogs or a ScopeLogs.
+    fn new(outer: &'a [u8], number: u32, schema_url_number: u32) -> Result<Description<'a>, Malformed> {
+        let mut description = Description { pieces: Pieces::None, schema_url: &[] };
+        let mut fields = Fields::new(outer);
+        while let Some(field) = fields.next()? {
+            if field.number == schema_url_number {
+                description.schema_url = field.bytes()?;
+            } else if field.number == number {
+                description.pieces = match description.pieces {
+                    Pieces::None => Pieces::One(field.bytes()?),
+                    Pieces::One(_) | Pieces::Several { .. } => Pieces::Several { outer, number },
+                };
+            }
+        }
+        Ok(description)
+    }
+
+    fn merge_into(&self, stream: &mut Stream, merge: Merge) -> Result<(), Malformed> {
+        match self.pieces {
+            Pieces::None => Ok(()),
+            Pieces::One(piece) => merge(stream, piece),
+            Pieces::Several { outer, number } => {
+                let mut fields = Fields::new(outer);
+                while let Some(field) = fields.next_numbered(number)? {
+                    merge(stream, field.bytes()?)?;
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+type Merge = fn(&mut Stream, &[u8]) -> Result<(), Malformed>;
 
 /// Numbers streams in order of appearance.
 #[derive(Default)]
@@ -114,44 +143,36 @@ struct StreamTable<'a> {
 }
 
 impl<'a> StreamTable<'a> {
-    /// The number of a resource.
-    fn resource(&mut self, description: Description<'a>) -> u32 {
-        let next = u32::try_from(self.resources.len()).expect("envelopes are limited");
-        *self.resources.entry(description).or_insert(next)
-    }
-
     /// The number of a stream in `streams`. A new stream is appended.
-    ///
-    /// `resource_stream` holds the resource of number `resource` and no scope.
     fn stream(
         &mut self,
-        resource: u32,
-        resource_stream: &Stream,
+        resource: &mut Resource<'a>,
         scope: Description<'a>,
         streams: &mut Vec<Stream>,
     ) -> Result<u32, CodecError> {
-        let next = u32::try_from(streams.len()).expect("envelopes are limited");
-        if let Some(known) = self.streams.get(&(resource, scope.clone())) {
+        let (resource_number, resource_stream) = match &mut resource.read {
+            Some(read) => read,
+            None => resource.read.insert(self.read_resource(resource.description)?),
+        };
+        if let Some(known) = self.streams.get(&(*resource_number, scope)) {
             return Ok(*known);
         }
         let mut stream = resource_stream.clone();
-        for piece in &scope.pieces {
-            merge_scope(&mut stream, piece)?;
-        }
+        scope.merge_into(&mut stream, merge_scope)?;
         stream.scope_schema_url = text::owned(scope.schema_url);
+        let next = u32::try_from(streams.len()).expect("envelopes are limited");
         streams.push(stream);
-        self.streams.insert((resource, scope), next);
+        self.streams.insert((*resource_number, scope), next);
         Ok(next)
     }
-}
 
-/// Reads a resource into a stream without a scope.
-fn read_resource(description: &Description<'_>) -> Result<Stream, Malformed> {
-    let mut stream = Stream { resource_schema_url: text::owned(description.schema_url), ..Stream::default() };
-    for piece in &description.pieces {
-        merge_resource(&mut stream, piece)?;
+    /// The number of a resource, and a stream of it without a scope.
+    fn read_resource(&mut self, description: Description<'a>) -> Result<(u32, Stream), Malformed> {
+        let mut stream = Stream { resource_schema_url: text::owned(description.schema_url), ..Stream::default() };
+        description.merge_into(&mut stream, merge_resource)?;
+        let next = u32::try_from(self.resources.len()).expect("envelopes are limited");
+        Ok((*self.resources.entry(description).or_insert(next), stream))
     }
-    Ok(stream)
 }
 
 fn merge_resource(stream: &mut Stream, message: &[u8]) -> Result<(), Malformed> {

@@ -36,11 +36,14 @@ pub fn validate(body: &[u8], limits: &RecordLimits, received: Timestamp) -> Resu
         streams: 0,
         stream_bytes: 0,
         has_proxy_mark: false,
+        request_bytes: body.len(),
+        scratch_bytes_max: 0,
     };
     validator.request(body)?;
     if validator.has_proxy_mark && limits.signal != Telemetry::Metrics {
         validator.charge(proxies::charge(validator.streams, validator.stream_bytes, validator.validation.received))?;
     }
+    validator.finish();
     match validator.unreadable {
         // Another signal looks like this, or another message altogether.
         Some((count, first)) if count == validator.validation.received => Err(match limits.signal {
@@ -67,6 +70,9 @@ pub(super) struct Validator<'a> {
     stream_bytes: u64,
     /// Some records may be those of a proxy, whose streams are copied.
     has_proxy_mark: bool,
+    request_bytes: usize,
+    /// The most that one record takes on its way into the columns.
+    scratch_bytes_max: u64,
 }
 
 /// What validation remembers of one record while it walks it.
@@ -107,6 +113,16 @@ pub(super) enum RecordForm {
 }
 
 impl<'a> Validator<'a> {
+    fn finish(&mut self) {
+        let validation = &mut self.validation;
+        let accepted = u64::from(validation.received) - validation.rejected.len() as u64;
+        // The records of logs and spans are counted before they are decoded, so their fixed columns never grow.
+        let fixed_bytes = if self.limits.signal == Telemetry::Metrics { 0 } else { accepted * RECORD_CHARGE_BYTES };
+        // The column of bodies begins at a third of the request.
+        let other_bytes = self.scratch_bytes_max + self.request_bytes as u64 / 3;
+        validation.finish(validation.head_bytes.saturating_sub(fixed_bytes), other_bytes);
+    }
+
     fn request(&mut self, message: &'a [u8]) -> Result<(), CodecError> {
         let mut fields = Fields::new(message);
         while let Some(field) = fields.next()? {
@@ -189,13 +205,16 @@ impl<'a> Validator<'a> {
         if let Err(malformed) = read {
             let (count, first) = self.unreadable.unwrap_or((0, malformed));
             self.unreadable = Some((count + 1, first));
-            self.validation.rejected.push(Rejection { ordinal, reason: RejectReason::Unreadable });
+            self.validation.reject(Rejection { ordinal, reason: RejectReason::Unreadable }, self.request_bytes);
             return Ok(false);
         }
         if let Some(reason) = self.fault(record_bytes, findings) {
-            self.validation.rejected.push(Rejection { ordinal, reason });
+            self.validation.reject(Rejection { ordinal, reason }, self.request_bytes);
             return Ok(false);
         }
+        // A nested value is built as a tree, and then written into a text that doubles.
+        let scratch_bytes = findings.weight.nodes * NODE_CHARGE_BYTES + 3 * findings.weight.text_bytes;
+        self.scratch_bytes_max = self.scratch_bytes_max.max(scratch_bytes);
         self.validation.has_untimed |= findings.time_unix_nano == 0 && findings.other_time_unix_nano == 0;
         self.validation.has_joined_lines |= findings.is_joined;
         let notes = &mut self.validation.notes;

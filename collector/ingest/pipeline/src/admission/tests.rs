@@ -154,17 +154,18 @@ fn memory_for_the_records_is_taken_before_the_log_has_them() {
 
 #[test]
 fn a_request_that_can_never_fit_is_too_large_and_one_that_may_fit_later_is_not() {
-    let mut shop = Shop::open(Setup { memory_bytes: 400 * KIB, ..Setup::default() });
+    // While it is decoded, a request of one long record takes about seven times its length.
+    let mut shop = Shop::open(Setup { memory_bytes: 1_200 * KIB, ..Setup::default() });
     let records = |bytes: usize| vec![record(&"x".repeat(bytes))];
     let error = shop.send(records(250_000)).error();
     assert!(matches!(error, IngestError::TooLargeForBudget { .. }), "{error}");
     assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::TooLarge, RefuseReason::TooLarge));
 
-    let others = shop.budget.try_reserve(200 * KIB).unwrap();
+    let others = shop.budget.try_reserve(600 * KIB).unwrap();
     let error = shop.send(records(120_000)).error();
     assert!(matches!(error, IngestError::Memory { .. }), "{error}");
     assert_eq!((error.class(), error.refuse_reason()), (ErrorClass::Overloaded, RefuseReason::Memory));
-    assert_eq!(shop.budget.used_bytes(), 200 * KIB, "given back");
+    assert_eq!(shop.budget.used_bytes(), 600 * KIB, "given back");
     drop(others);
     assert_eq!(shop.deliver(records(120_000)).rejected, 0);
     assert_eq!(shop.account().refused.len(), 2);

@@ -72,9 +72,8 @@ pub(super) fn message_of<'a, E>(
             Ok(v2::expand(&plain, &mut message).map(|()| Cow::Owned(message)).map_err(DecodeError::from))
         }
         Format::Json => {
-            let growth = json_growth_bytes(signal, &plain);
-            reserve(growth)?;
-            let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0) / 2);
+            reserve(json_growth_bytes(signal, &plain))?;
+            let mut message = Vec::new();
             let read = codecs::otlp_json::to_protobuf(&plain, &replay_limits(signal), &mut message);
             Ok(read.map(|_| Cow::Owned(message)).map_err(DecodeError::from))
         }

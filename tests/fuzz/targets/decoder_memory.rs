@@ -1,0 +1,15 @@
+//! No decoder holds more memory than it has reserved, however its input is enlarged.
+#![no_main]
+
+use codecs::fuzz::DECODERS;
+use testkit::allocation::Counting;
+use testkit::decoder_memory::{Decode, check_input};
+
+#[global_allocator]
+static ALLOCATOR: Counting = Counting;
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| {
+    let closures = DECODERS.map(|decoder| move |body: &[u8], reserve: &mut dyn FnMut(u64)| decoder.decode(body, reserve));
+    let decoders: Vec<Decode<'_>> = closures.iter().map(|closure| closure as Decode<'_>).collect();
+    check_input(&decoders, input);
+});
