@@ -96,8 +96,7 @@ mod suite_prometheus {
         let begun = Instant::now();
         assert_eq!((ours.recv_timeout(Duration::from_secs(80)).ok(), theirs.try_recv().ok()), (None, None));
         expect(&["Long firing: 10 firing"]);
-        // Ours goes out with the first resend after `repeat_interval`.
-        assert!(begun.elapsed() < Duration::from_secs(90 + 60), "{:?}", begun.elapsed());
+        assert!(begun.elapsed() < Duration::from_secs(110), "{:?}", begun.elapsed());
         send(&process, 0);
         expect(&["Long resolved: 10 resolved"]);
     }

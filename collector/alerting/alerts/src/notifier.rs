@@ -247,8 +247,25 @@ impl UnsentAlerts {
         }
     }
 
-    /// The alerts of the next message. Without any, the error says when a waiting group is due.
+    /// Queues the reminders that are due. A state of an alert that already waits is at least as new.
+    fn add_reminders(&mut self, now: Instant) {
+        let Some(router) = &mut self.router else { return };
+        for alert in router.take_reminders(now) {
+            if self.alerts.contains_key(&alert.labels) {
+                continue;
+            }
+            if self.alerts.len() < UNSENT_MAX {
+                self.alerts.insert(alert.labels.clone(), alert);
+            } else {
+                // The rule's next resend brings it back.
+                router.note_unsent(&alert);
+            }
+        }
+    }
+
+    /// The alerts of the next message. Without any, the error says when a waiting group or a reminder is due.
     fn next_message(&mut self, most: usize, now: Instant) -> Result<Vec<Alert>, Option<Instant>> {
+        self.add_reminders(now);
         let Some(router) = &self.router else {
             return Some(self.alerts.values().take(most).cloned().collect::<Vec<_>>())
                 .filter(|all| !all.is_empty())
@@ -258,7 +275,7 @@ impl UnsentAlerts {
         self.alerts
             .values()
             .for_each(|alert| groups.entry(router.route.group_of(&alert.labels)).or_default().push(alert));
-        let first_due = groups.keys().filter_map(|group| router.due(group)).min();
+        let first_due = groups.keys().filter_map(|group| router.due(group)).chain(router.next_reminder()).min();
         groups.retain(|group, _| router.due(group).is_none_or(|due| due <= now));
         let tenants = groups.keys().map(|group| group.get(TENANT_LABEL));
         let tenant = next_in_turn(tenants, self.last_tenant.as_str()).ok_or(first_due)?;

@@ -85,6 +85,12 @@ impl Alert {
         Alert { annotations: Vec::new(), earliest_ms: fired_ms, ..times }
     }
 
+    /// The same state, as it is sent once more at `now_ms`.
+    #[must_use]
+    pub fn resent_at(&self, now_ms: i64) -> Alert {
+        Alert { sent_ms: Some(self.sent_ms().max(now_ms)), ..self.clone() }
+    }
+
     /// When it was last sent, in milliseconds; when it became active if it never was.
     pub fn sent_ms(&self) -> i64 {
         self.sent_ms.unwrap_or(self.active_ms)

@@ -4,6 +4,7 @@
 //!
 //! Always true:
 //! - a receiver hears of an alert when it fires, after each `repeat_interval`, and once when it ends;
+//! - a reminder has its own timer, so it does not wait for the rule's next resend;
 //! - a message has every firing alert of its group, whichever rule raised it;
 //! - an alert that ends before its group's first message is never announced.
 //!
@@ -85,6 +86,8 @@ pub(super) struct Router {
     alerts: BTreeMap<AlertKey, Known>,
     /// The groups that have firing or waiting alerts.
     groups: BTreeMap<LabelSet, Group>,
+    /// No group has an earlier reminder. It spares a scan of all groups before each message.
+    next_reminder: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -102,6 +105,21 @@ struct Group {
     due: Instant,
     /// No message of it was delivered yet.
     is_new: bool,
+    reminder: Option<Reminder>,
+}
+
+/// When the firing alerts of a group are sent again.
+#[derive(Clone, Copy)]
+struct Reminder {
+    due: Instant,
+    /// The same moment on the clock of the rules.
+    due_ms: i64,
+}
+
+impl Reminder {
+    fn after(wait: Duration, now: Instant, now_ms: i64) -> Option<Reminder> {
+        Some(Reminder { due: now.checked_add(wait)?, due_ms: now_ms.saturating_add(millis(wait)) })
+    }
 }
 
 /// What some news mean for the queue of a receiver.
@@ -117,7 +135,7 @@ impl Router {
     pub(super) fn new(route: Route, delivered: Vec<(AlertKey, Notice)>) -> Router {
         let known = |notice| Known { queued: Some(notice), delivered: Some(notice), forget_ms: None };
         let alerts = delivered.into_iter().map(|(key, notice)| (key, known(notice))).collect();
-        Router { route, alerts, groups: BTreeMap::new() }
+        Router { route, alerts, groups: BTreeMap::new(), next_reminder: None }
     }
 
     /// The alerts that are news to the receiver, and the firing ones of their groups.
@@ -137,13 +155,22 @@ impl Router {
                 continue;
             }
             let due = now + self.route.group_wait;
-            let group =
-                self.groups.entry(labels.clone()).or_insert(Group { firing: BTreeMap::new(), due, is_new: true });
+            let group = self.groups.entry(labels.clone()).or_insert(Group {
+                firing: BTreeMap::new(),
+                due,
+                is_new: true,
+                reminder: None,
+            });
             group.is_new &= delivered.is_none();
             if !is_resolved {
                 group.firing.insert(key, (alert.clone(), now_ms.saturating_add(millis(news.validity))));
-                let repeat_ms = millis(self.route.repeat_interval);
-                changed.extend(queued.is_none_or(|queued| now_ms - queued.sent_ms >= repeat_ms).then_some(labels));
+                let left_ms = queued.map_or(0, |queued| millis(self.route.repeat_interval) - (now_ms - queued.sent_ms));
+                if left_ms <= 0 {
+                    changed.insert(labels);
+                } else if group.reminder.is_none() {
+                    // The receiver was told before a restart or a silence.
+                    group.reminder = Reminder::after(Duration::from_millis(left_ms.unsigned_abs()), now, now_ms);
+                }
                 continue;
             }
             let was_waiting = group.firing.remove(&key).is_some() && group.is_new && now < group.due;
@@ -159,10 +186,44 @@ impl Router {
                 changed.insert(labels);
             }
         }
-        let firing =
-            changed.iter().filter_map(|labels| self.groups.get(labels)).flat_map(|group| group.firing.values());
-        selected.to_send.extend(firing.map(|(alert, _)| alert.clone()));
+        for labels in &changed {
+            let Some(group) = self.groups.get_mut(labels) else { continue };
+            selected.to_send.extend(group.firing.values().map(|(alert, _)| alert.resent_at(now_ms)));
+            group.reminder = Reminder::after(self.route.repeat_interval, now, now_ms);
+        }
+        self.find_next_reminder();
         selected
+    }
+
+    /// The firing alerts of the groups whose reminder is due. They count as queued.
+    pub(super) fn take_reminders(&mut self, now: Instant) -> Vec<Alert> {
+        let mut reminded = Vec::new();
+        if self.next_reminder.is_none_or(|due| now < due) {
+            return reminded;
+        }
+        for group in self.groups.values_mut() {
+            let Some(reminder) = group.reminder.take_if(|reminder| reminder.due <= now) else { continue };
+            let now_ms = reminder.due_ms.saturating_add(millis(now - reminder.due));
+            group.firing.retain(|_, (_, valid_ms)| *valid_ms > now_ms);
+            if !group.firing.is_empty() {
+                reminded.extend(group.firing.values().map(|(alert, _)| alert.resent_at(now_ms)));
+                group.reminder = Reminder::after(self.route.repeat_interval, now, now_ms);
+            }
+        }
+        for alert in &reminded {
+            self.alerts.entry(key_of(alert)).and_modify(|known| known.queued = Some(notice_of(alert)));
+        }
+        self.find_next_reminder();
+        reminded
+    }
+
+    /// When [`Router::take_reminders`] has something to return.
+    pub(super) fn next_reminder(&self) -> Option<Instant> {
+        self.next_reminder
+    }
+
+    fn find_next_reminder(&mut self) {
+        self.next_reminder = self.groups.values().filter_map(|group| Some(group.reminder?.due)).min();
     }
 
     fn expire(&mut self, now_ms: i64, now: Instant) {

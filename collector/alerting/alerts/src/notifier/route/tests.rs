@@ -42,6 +42,51 @@ fn a_receiver_hears_of_changes_and_reminders_and_not_of_each_resend() {
     check(Route { labels, send_resolved: false, ..hourly() }, down, "10+b 70+b");
 }
 
+/// Evaluates a rule every `interval` seconds for ten minutes, and returns the seconds at which a message went out.
+fn seconds_of_messages(interval: u32, repeat: u32, last_evaluation: u32) -> Vec<u32> {
+    let route = Route { repeat_interval: Duration::from_secs(repeat.into()), ..Route::default() };
+    let mut unsent = routed(route);
+    let mut seconds = Vec::new();
+    let start = Instant::now();
+    let mut wake = None;
+    for second in 0..600 {
+        let now = start + Duration::from_secs(second.into());
+        let has_news = second % interval == 0 && second <= last_evaluation;
+        if has_news {
+            let alert = Alert::raised(LabelSet::default(), 0, i64::from(second) * 1_000);
+            let validity = Duration::from_secs(4 * u64::from(interval));
+            unsent.add(&AlertBatch { alerts: vec![alert], validity, external_url: String::new() }, now);
+        }
+        // Like the receiver's task, this sleeps until there is news, or until the time that it was given.
+        while has_news || wake.is_some_and(|wake| wake <= now) {
+            match unsent.next_message(9, now) {
+                Ok(alerts) => unsent.note_delivered(&alerts, now),
+                Err(due) => {
+                    wake = due;
+                    break;
+                }
+            }
+            seconds.push(second);
+        }
+    }
+    seconds
+}
+
+#[test]
+fn a_reminder_goes_out_on_time_whenever_the_rule_is_evaluated() {
+    for interval in [60, 75, 119, 300] {
+        for repeat in [60, 61, 90, 150, 240] {
+            let wanted: Vec<u32> = (0..600).filter(|second| second % repeat == 0).collect();
+            assert_eq!(seconds_of_messages(interval, repeat, 600), wanted, "every {interval} s");
+        }
+    }
+}
+
+#[test]
+fn reminders_end_when_no_rule_confirms_the_alert() {
+    assert_eq!(seconds_of_messages(60, 90, 60), [0, 90, 180, 270]);
+}
+
 #[test]
 fn a_group_waits_for_its_first_message_and_between_messages() {
     let route = || Route { group_wait: 2 * MINUTE, group_interval: 5 * MINUTE, ..Route::default() };
