@@ -172,6 +172,24 @@ async fn a_span_that_comes_again_in_another_request_is_stored_once_unless_it_has
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_span_that_comes_again_with_its_attributes_in_another_order_counts_once() {
+    let sender = Sender::start();
+    let attribute = |key: &str, value: &str| json!({ "key": key, "value": { "stringValue": value } });
+    let mut attributes = [attribute("a", "1"), attribute("b", "2"), attribute("c", "3")];
+    let mut span = sender.span("shop", SERVER, (1, 1, 0), 0, 90);
+    for _ in 0..3 {
+        attributes.rotate_left(1);
+        span["attributes"] = json!(attributes);
+        sender.send(&[span.clone()]).await;
+    }
+    let count = async || sender.get("/api/v1/spans/query?q=*%20%7C%20stats%20count()").await["rows"].clone();
+    assert_eq!(count().await, json!([[1]]));
+    span["attributes"] = json!([attribute("a", "2"), attribute("b", "1"), attribute("c", "3")]);
+    sender.send(&[span]).await;
+    assert_eq!(count().await, json!([[2]]), "these values differ");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn cut_lists_of_traces_say_so() {
     let sender = Sender::start();
     let consumer = |trace: u32, messages: u32| {

@@ -156,6 +156,9 @@ impl IngestSettings {
 pub const SPAN_COPIES_SHARE_OF_BUDGET: u64 = 128;
 /// It is never larger than this.
 pub const SPAN_COPIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// A copy that arrives later is stored again. An agent with a queue on disk retries for hours, but spans that were deleted should not
+/// be refused for ever.
+pub const SPAN_COPIES_WINDOW: Duration = Duration::from_secs(24 * 3_600);
 
 /// A reader for an outside store holds at most this many undecoded entries, and about this many bytes of them.
 pub(crate) const RECORD_READER_STEP_ENTRIES: usize = 1_024;

@@ -1,12 +1,12 @@
 //! Recognises spans that were already stored from another request, as when an OpenTelemetry Collector retries in new batches.
 //!
-//! Only exact copies count: the same tenant, sender, ids, times, name, status and attributes. So leaving one out loses nothing. The
-//! table has a fixed size, and forgets the oldest span of a bucket first. A forgotten span is stored again.
+//! Only exact copies count: the same tenant, sender, ids, times, name, status and attributes, in any order. So leaving one out loses
+//! nothing. The table has a fixed size, and forgets the oldest span of a bucket first. A forgotten span is stored again.
 
-use crate::limits::{RETRY_WINDOW, SPAN_COPIES_BYTES_MAX, SPAN_COPIES_SHARE_OF_BUDGET};
+use crate::limits::{SPAN_COPIES_BYTES_MAX, SPAN_COPIES_SHARE_OF_BUDGET, SPAN_COPIES_WINDOW};
 use basics::{TenantId, Timestamp};
 use model::{DecodedRecords, Stream};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 
 /// A bucket fills one cache line: five fingerprints, newest first, and their times in the other three words.
 const WAYS: usize = 5;
@@ -25,7 +25,7 @@ impl SpanCopies {
         SpanCopies { buckets: vec![[0; 8]; (usize::try_from(bytes).unwrap_or(0) / size_of::<Bucket>()).max(1)] }
     }
 
-    /// Remembers the spans of a request, and returns the rows of those that came within [`RETRY_WINDOW`] before.
+    /// Remembers the spans of a request, and returns the rows of those that came within [`SPAN_COPIES_WINDOW`] before.
     pub(crate) fn note(&mut self, tenant: TenantId, batch: &DecodedRecords, received: Timestamp) -> Vec<usize> {
         let second = u32::try_from(received.0 / 1_000_000_000).unwrap_or(0);
         // Hashing all spans first lets the processor overlap the cache misses of the look-ups.
@@ -39,7 +39,7 @@ impl SpanCopies {
         let place = (((fingerprint >> 64) * self.buckets.len() as u128) >> 64) as usize;
         let (known, times) = self.buckets[place].split_at_mut(WAYS);
         let mut seconds: [u32; WAYS + 1] = std::array::from_fn(|way| (times[way / 2] >> (way % 2 * 32)) as u32);
-        let is_recent = |way: usize| u64::from(second.abs_diff(seconds[way])) <= RETRY_WINDOW.as_secs();
+        let is_recent = |way: usize| u64::from(second.abs_diff(seconds[way])) <= SPAN_COPIES_WINDOW.as_secs();
         if (0..WAYS).any(|way| known[way] == fingerprint as u64 && is_recent(way)) {
             return true;
         }
@@ -69,12 +69,14 @@ fn fingerprints(tenant: TenantId, batch: &DecodedRecords) -> Vec<u128> {
         form.extend(batch.flags[row].to_le_bytes());
         form.extend([spans.kind[row], spans.status[row], spans.added[row]]);
         form.extend_from_slice(batch.body.get(row).as_bytes());
+        // A sum does not depend on the order, which changes when an agent keeps attributes in a hash map.
+        let mut sum = 0_u64;
         for entry in attributes.entries(row) {
-            form.extend(keys[attributes.key[entry] as usize].to_le_bytes());
-            form.extend(attributes.bits[entry].to_le_bytes());
-            form.push(attributes.kind[entry] as u8);
-            form.extend_from_slice(attributes.text.get(entry).as_bytes());
+            let key = keys[attributes.key[entry] as usize].rotate_left(attributes.kind[entry] as u32);
+            let hash = xxh3_64_with_seed(attributes.text.get(entry).as_bytes(), key ^ attributes.bits[entry]);
+            sum = sum.wrapping_add(hash);
         }
+        form.extend(sum.to_le_bytes());
         xxh3_128_with_seed(&form, streams[batch.stream[row] as usize])
     };
     (0..batch.len()).map(of_row).collect()
@@ -82,9 +84,16 @@ fn fingerprints(tenant: TenantId, batch: &DecodedRecords) -> Vec<u128> {
 
 fn stream_hash(tenant: TenantId, stream: &Stream) -> u64 {
     let mut form = format!("{tenant}\0{}\0{}\0{}", stream.scope_name, stream.scope_version, stream.resource.len());
-    for (key, value) in stream.resource.iter().chain(&stream.scope) {
-        form.extend(["\0", key, "\0"]);
-        value.write_text_form(&mut form);
+    for attributes in [&stream.resource, &stream.scope] {
+        let mut sorted = Vec::from_iter(attributes);
+        sorted.sort_by_key(|(key, _)| key);
+        for (key, value) in sorted {
+            form.extend(["\0", key, "\0"]);
+            value.write_text_form(&mut form);
+        }
     }
     xxh3_64(form.as_bytes())
 }
+
+#[cfg(test)]
+mod tests;
