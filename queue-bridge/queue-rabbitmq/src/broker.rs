@@ -53,6 +53,15 @@ impl RabbitMq {
     }
 }
 
+/// RabbitMQ never lets us declare such a name, and the exchange `amq.rabbitmq.trace` carries the messages of all tenants.
+fn refuse_reserved(name: &str) -> Result<(), BackendError> {
+    if name.starts_with("amq.") {
+        let message = format!("RabbitMQ reserves names that begin with `amq.`, such as {name}; choose another topic");
+        return Err(QueueError::Invalid(message).into());
+    }
+    Ok(())
+}
+
 #[async_trait]
 impl Broker for RabbitMq {
     fn kind(&self) -> BackendKind {
@@ -64,11 +73,7 @@ impl Broker for RabbitMq {
     }
 
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError> {
-        if topic.starts_with("amq.")
-            && self.admin.run(async |connection| layout::lacks_exchange(connection, topic).await).await?
-        {
-            return Err(QueueError::Invalid("RabbitMQ reserves names that begin with `amq.`".to_owned()).into());
-        }
+        refuse_reserved(topic)?;
         self.admin.run(async |connection| layout::ensure_topic(connection, topic).await).await
     }
 
@@ -107,6 +112,8 @@ impl Broker for RabbitMq {
 
     async fn plan_queue(&self, queue: &mut Queue) -> Result<(), BackendError> {
         let (name, Some(topic)) = (queue.name.as_str(), queue.topic.as_deref()) else { return Ok(()) };
+        // The queues of the topic `amq` have such names too.
+        refuse_reserved(name)?;
         if self.admin.run(async |connection| layout::is_foreign(connection, name).await).await? {
             // Its own bindings decide what it gets.
             queue.takes_backlog = false;
@@ -173,3 +180,6 @@ impl Broker for RabbitMq {
         tokio::join!(self.admin.close(), self.messages.link.close(), self.control.link.close());
     }
 }
+
+#[cfg(test)]
+mod tests;

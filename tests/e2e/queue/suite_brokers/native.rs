@@ -162,7 +162,8 @@ fn a_native_queue_keeps_its_bindings_and_outlives_its_subscription(client: &Clie
 }
 
 fn a_direct_exchange_is_refused_a_subscription_that_would_miss_messages(client: &Client) {
-    let response = Client::new(&client.addresses, "amq.direct").request("PUT", "/subscriptions/billing", &[], b"{}");
+    Program::Python.run(client, &json!({ "exchange_type": "direct", "publish": [] }));
+    let response = client.request("PUT", "/subscriptions/billing", &[], b"{}");
     assert!(response.status == 400 && response.text().contains("is a direct exchange"), "{}", response.text());
 }
 

@@ -41,7 +41,7 @@ def with_pika():
     with pika.BlockingConnection(pika.URLParameters(f"amqp://{SERVERS}")) as connection:
         channel = connection.channel()
         channel.confirm_delivery()
-        channel.exchange_declare(TOPIC, "topic", durable=True)
+        channel.exchange_declare(TOPIC, JOB.get("exchange_type", "topic"), durable=True)
         if "group" in JOB:
             queue = channel.queue_declare(f"{TOPIC}.{JOB['group']}", durable=True).method.queue
             channel.queue_bind(queue, TOPIC, JOB.get("binding", "#"))
