@@ -17,7 +17,7 @@ use crate::secret::Secret;
 /// The pending answer of [`Sessions::caller`].
 pub type SessionLookup<'a> = Pin<Box<dyn Future<Output = Result<Option<Caller>, Refusal>> + Send + 'a>>;
 
-/// Identifies callers by a cookie.
+/// Identifies callers by a cookie, or by another header that only one listener knows.
 pub trait Sessions: Send + Sync {
     /// Tells whether callers must sign in even though the process has neither tokens nor certificate rules.
     fn are_required(&self) -> bool;

@@ -5,15 +5,17 @@ use crate::config::{BackendConfig, REPLICAS_KEY};
 use crate::consumers::ConsumerId;
 use crate::error::QueueBridgeError;
 use crate::routes::Api;
-use http::{Request, Response, StatusCode};
+use http::request::Parts;
+use http::{HeaderMap, Request, Response, StatusCode};
 use queue_backend::ReplicaAddress;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use service::auth::Auth;
 use service::config::ListenAddress;
+use service::session::{SessionLookup, Sessions};
 use service::tls::Tls;
 use service::{
-    Access, AccessControl, BindRequest, Body, BoxFuture, Caller, Guard, Listener, ListenerGroup, ResponseBody, Secret,
-    Server, bind, full,
+    Access, AccessControl, BindRequest, Body, BoxFuture, Caller, ConnectionInfo, Guard, Listener, ListenerGroup, Proof,
+    Refusal, ResponseBody, Scope, Secret, Server, bind, full,
 };
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
@@ -67,11 +69,46 @@ impl ReplicaListener {
     }
 
     pub(crate) fn serve(self, listeners: &ListenerGroup, server: Arc<Server>, api: Api) {
-        // The service checks the token itself.
-        let (guard, auth) = (Guard::new(&[self.host], &[]), Arc::new(Auth::new(None, Vec::new())));
-        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(|_, _| Access::Open)));
-        let app = ReplicaApp { api, token: Arc::new(self.address.token) };
-        listeners.serve("listener for the queue-bridge's replicas", self.listener, server, front, app);
+        let front = access_control(self.host, self.address.token);
+        listeners.serve("listener for the queue-bridge's replicas", self.listener, server, front, ReplicaApp { api });
+    }
+}
+
+/// The server treats a wrong token as on any other port: it logs and delays the refusal, and soon closes the connection.
+fn access_control(host: String, token: Secret<String>) -> Arc<AccessControl> {
+    let guard = Guard::new(&[host], &[]);
+    let auth = Arc::new(Auth::new(None, Vec::new()));
+    let front = AccessControl::new(guard, auth, Arc::new(|_, _| Access::Needs(Scope::Queue)));
+    Arc::new(front.with_sessions(Arc::new(ReplicaToken(token))))
+}
+
+/// The token that the other replicas have read from this one's announcement.
+struct ReplicaToken(Secret<String>);
+
+impl ReplicaToken {
+    fn identify(&self, headers: &HeaderMap, peer: SocketAddr) -> Result<Caller, Refusal> {
+        let token = headers.get(TOKEN_HEADER).ok_or(Refusal::NoCredential)?;
+        if !bool::from(token.as_bytes().ct_eq(self.0.expose().as_bytes())) {
+            return Err(Refusal::UnknownCredential);
+        }
+        let tenant = headers.get(TENANT_HEADER).and_then(|name| name.to_str().ok()?.parse().ok());
+        // The consumer's own name comes in another header.
+        Ok(Caller {
+            tenant: tenant.ok_or(Refusal::Tenant)?,
+            name: "".into(),
+            proof: Proof::Token,
+            ..Caller::local(peer)
+        })
+    }
+}
+
+impl Sessions for ReplicaToken {
+    fn are_required(&self) -> bool {
+        true
+    }
+
+    fn caller<'a>(&'a self, request: &'a mut Parts, connection: &'a ConnectionInfo) -> SessionLookup<'a> {
+        Box::pin(std::future::ready(self.identify(&request.headers, connection.peer).map(Some)))
     }
 }
 
@@ -93,24 +130,16 @@ fn reachable_ip(bound: IpAddr, brokers: &[(String, u16)]) -> IpAddr {
 #[derive(Clone)]
 struct ReplicaApp {
     api: Api,
-    token: Arc<Secret<String>>,
 }
 
 impl ReplicaApp {
     async fn respond(&self, mut request: Request<Body>) -> Result<Response<ResponseBody>, StatusCode> {
         let headers = request.headers();
-        let [token, tenant] =
-            [TOKEN_HEADER, TENANT_HEADER].map(|name| headers.get(name).and_then(|value| value.to_str().ok()));
-        if !bool::from(token.unwrap_or_default().as_bytes().ct_eq(self.token.expose().as_bytes())) {
-            return Err(StatusCode::UNAUTHORIZED);
-        }
-        let tenant = tenant.and_then(|name| name.parse().ok()).ok_or(StatusCode::BAD_REQUEST)?;
         let consumer =
             headers.get(CONSUMER_HEADER).and_then(|json| serde_json::from_slice::<ConsumerId>(json.as_bytes()).ok());
         if let Some(consumer) = consumer {
             request.extensions_mut().insert(consumer);
         }
-        request.extensions_mut().get_mut::<Caller>().ok_or(StatusCode::UNAUTHORIZED)?.tenant = tenant;
         self.api.respond_as_owner(request).await.ok_or(StatusCode::MISDIRECTED_REQUEST)
     }
 }
@@ -135,3 +164,6 @@ impl tower_service::Service<Request<Body>> for ReplicaApp {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -100,6 +100,6 @@ fn check_tenants(backend: &Value) {
         let arguments =
             ["--silent", "--insecure", "--write-out", "%{http_code}", "--header", "outrigger-replica-tenant: shop"];
         let output = Command::new("curl").args(arguments).args(["--header", &header, &url]).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), "401");
+        assert!(output.stdout.ends_with(b"401"), "{}", String::from_utf8_lossy(&output.stdout));
     }
 }
