@@ -55,6 +55,12 @@ static ID_NAME: LazyLock<Regex> = LazyLock::new(|| {
 static RESIDENT_NAME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"(?i)rrn|ssn|resident|jumin|주민|등록번호").expect("the expression is constant"));
 
+/// The end of a key or text that says that the next number may be the barcode of a product.
+static PRODUCT_NAME: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?i)(?:product|item|goods|상품|제품|품목)s?[\W_]?(?:id|no|code|number|코드|번호)?[[:punct:] ]{0,4}$")
+        .expect("the expression is constant")
+});
+
 impl NumberKind {
     /// The first number from `from` on. `path` is the key of the text.
     pub(super) fn find_at(self, text: &[u8], mut from: usize, path: &[u8]) -> Option<Range<usize>> {
@@ -71,7 +77,8 @@ impl NumberKind {
                 (NumberKind::KoreanResident, 6) => grouped_resident_end(text, digits, from),
                 (NumberKind::KoreanResident, DIGITS_MIN) => {
                     let is_other = || {
-                        (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits)) && !RESIDENT_NAME.is_match(name)
+                        (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits, name))
+                            && !RESIDENT_NAME.is_match(name)
                     };
                     (is_resident(head(digits, 6), tail(digits, 6)) && !is_other() && is_plain()).then_some(from)
                 }
@@ -161,22 +168,13 @@ fn grouped_resident_end(text: &[u8], date: &[u8], date_end: usize) -> Option<usi
     })
 }
 
-/// True for 13 digits with the check digit of EAN-13 that are unlikely to be a person's: the birth would be in the future, or the
-/// prefix is that of Korean products, and the check digit of a resident number is wrong.
-fn is_barcode(digits: &[u8]) -> bool {
-    let sum = |weights: &[u32]| {
-        digits.iter().zip(weights).map(|(digit, weight)| u32::from(digit - b'0') * weight).sum::<u32>()
-    };
-    let remainder = sum(&[2, 3, 4, 5, 6, 7, 8, 9, 2, 3, 4, 5]) % 11;
-    let of_resident = match digits.get(6) {
-        Some(b'1' | b'2' | b'5' | b'6') if !digits.starts_with(b"880") => return false,
-        Some(b'1' | b'2') => (11 - remainder) % 10,
-        Some(b'5' | b'6') => (13 - remainder) % 10,
-        // A number that was issued since October 2020 has none.
-        _ if head(digits, 2) < &b"30"[..] => return false,
-        _ => u32::MAX,
-    };
-    sum(&[1, 3, 1, 3, 1, 3, 1, 3, 1, 3, 1, 3, 1]) % 10 == 0 && value(tail(digits, 12)) != u64::from(of_resident)
+/// True for 13 digits with the check digit of EAN-13 that are no person's: the birth would be in the future, or the name before
+/// them is that of a product. The digits alone cannot tell, since the last one of a number issued after October 2020 is random.
+fn is_barcode(digits: &[u8], name: &[u8]) -> bool {
+    let weighted =
+        digits.iter().zip([1, 3].into_iter().cycle()).map(|(digit, weight)| u32::from(digit - b'0') * weight);
+    let is_unborn = matches!(digits.get(6), Some(b'3' | b'4' | b'7' | b'8')) && head(digits, 2) >= &b"30"[..];
+    weighted.sum::<u32>() % 10 == 0 && (is_unborn || PRODUCT_NAME.is_match(name))
 }
 
 /// Checks the date of birth. The first digit of the serial gives its century; 5 to 8 are those of foreigners. Numbers issued since

@@ -235,7 +235,7 @@ fn what_cannot_be_a_secret_stays() {
         "open /etc/passwd: permission denied; Unexpected token: <",
         "install python3-jwt:all pam_unix(passwd:chauthtok): changed",
         "kim : TTY=pts/0 ; PWD=/srv/shop ; USER=root",
-        "barcode=8801051234560 바코드: 8801051234567 sold 8801051234565",
+        "barcode=8801051234560 바코드: 8801051234567 product 8801051234565 상품코드: 8801051234565",
     ]);
 }
 
@@ -255,17 +255,14 @@ fn in_doubt_a_value_is_masked() {
     check_with(&MaskRule::new(&Preset::ALL, &["is_hiv_positive"], &[]).unwrap(), r#"{"is_hiv_positive":‹true›}"#);
 }
 
+/// Since October 2020 the last digit is random, so one number in ten is also a valid Korean barcode.
 #[test]
-fn no_resident_number_with_a_check_digit_is_taken_for_a_barcode() {
+fn no_resident_number_is_taken_for_a_barcode() {
     let rule = presets();
-    for serial in 100_000..100_500 {
-        let digits = format!("880105{serial}");
-        let sum: u32 = digits
-            .bytes()
-            .zip([2, 3, 4, 5, 6, 7, 8, 9, 2, 3, 4, 5])
-            .map(|(digit, weight)| u32::from(digit - b'0') * weight)
-            .sum();
-        check_with(&rule, &format!("«{digits}{}»", (11 - sum % 11) % 10));
+    for start in ["8801051", "8804302", "8809175", "8802296"] {
+        for serial in 100_000..100_200 {
+            check_with(&rule, &format!("joined «{start}{serial}»"));
+        }
     }
 }
 
