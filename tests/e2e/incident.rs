@@ -362,6 +362,38 @@ fn a_value_is_followed_from_every_place_where_its_field_is_masked() {
     assert!(archive.matches("] today").count() >= 8 && archive.contains("plan=pro"), "{archive}");
 }
 
+#[test]
+fn a_secret_that_a_preset_has_found_is_masked_wherever_else_it_occurs() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let time = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() - 60_000_000_000).to_string();
+    let long = "k9".repeat(150);
+    let secrets = ["hunter2", "opensesame", "dbw0rd!x", "mF9B5f41JqM", "s3ss10nid77", &long];
+    let lines = [
+        "login user=kim password=hunter2".to_owned(),
+        r#"{"credentials":{"user":"kim","key":"opensesame"}}"#.to_owned(),
+        "connecting to postgres://kim:dbw0rd!x@db/shop".to_owned(),
+        format!("refresh_token={long} secret=test"),
+        "kim ran a test with the Bearer scheme in a dark room".to_owned(),
+    ];
+    let headers = attributes(&[("authorization", "Bearer mF9B5f41JqM"), ("cookie", "theme=dark; sid=s3ss10nid77")]);
+    let sentences = secrets.map(|secret| format!("the server rejected {secret} today"));
+    let record =
+        |text: &String| json!({ "timeUnixNano": time, "body": { "stringValue": text }, "attributes": headers });
+    let logs: Value = sentences.iter().chain(&lines).map(record).collect();
+    let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": logs }] }] });
+    assert_eq!(post(process.otlp_http, "/v1/logs", "", &body), 200);
+    let web = process.web;
+    let is_stored = || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][10].is_object());
+    process.wait_until("stored", DEADLINE, is_stored).unwrap();
+
+    let file = get(web, "/api/v1/incident/file", DEADLINE).unwrap();
+    let archive = String::from_utf8_lossy(&zstd::decode_all(&*file.body).unwrap()).into_owned();
+    let leaked: Vec<&str> = secrets.into_iter().filter(|secret| archive.contains(&secret[..7])).collect();
+    assert!(leaked.is_empty(), "{leaked:?}");
+    assert!(archive.contains(&lines[4]), "short words are not followed: {archive}");
+}
+
 fn sample() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/incident-1/orders.incident")
 }

@@ -26,7 +26,13 @@ pub(crate) const INCIDENT_FIELDS_MAX: usize = 32;
 pub(crate) const INCIDENT_VALUES_MAX: usize = 5_000;
 /// The lengths of such values. Shorter ones would match everywhere.
 pub(crate) const INCIDENT_VALUE_BYTES: std::ops::RangeInclusive<usize> = 4..=128;
-/// Such a value with fewer digits is a short number. Many measurements equal one by chance, so it is masked in fewer places.
+/// The most secrets found by presets that are also masked in other places.
+pub(crate) const INCIDENT_SECRETS_MAX: usize = 2_000;
+/// The shortest such secret.
+pub(crate) const INCIDENT_SECRET_BYTES_MIN: usize = 6;
+/// The shortest one that has only letters. Most shorter ones are ordinary words.
+pub(crate) const INCIDENT_SECRET_WORD_BYTES_MIN: usize = 8;
+/// A value with fewer digits is a short number. Many measurements equal one by chance, so it is masked in fewer places.
 pub(crate) const INCIDENT_LONG_NUMBER_DIGITS: usize = 6;
 /// The longest description of an incident.
 pub(crate) const INCIDENT_ABOUT_BYTES_MAX: usize = 1_000;

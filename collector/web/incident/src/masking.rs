@@ -1,16 +1,16 @@
-//! The masking of one incident file: presets, chosen fields, and the values of those fields wherever else they occur.
+//! The masking of one incident file: presets, chosen fields, and the values that they find, wherever else these occur.
 //!
-//! With chosen fields the data passes twice. The first pass collects every value that their rules would mask, so this file
-//! reads no text itself.
+//! The data passes twice. The first pass collects every value that the rules would mask, so this file reads no text itself.
 
 use crate::limits::{
-    INCIDENT_FIELDS_MAX, INCIDENT_LONG_NUMBER_DIGITS, INCIDENT_MEMBER_BYTES_MAX, INCIDENT_VALUE_BYTES,
-    INCIDENT_VALUES_MAX,
+    INCIDENT_FIELDS_MAX, INCIDENT_LONG_NUMBER_DIGITS, INCIDENT_MEMBER_BYTES_MAX, INCIDENT_SECRET_BYTES_MIN,
+    INCIDENT_SECRET_WORD_BYTES_MIN, INCIDENT_SECRETS_MAX, INCIDENT_VALUE_BYTES, INCIDENT_VALUES_MAX,
 };
 use crate::summary::MaskedCount;
 use basics::Timestamp;
 use codecs::mask::{
-    MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request, secrets_in_text,
+    MARKER, MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request,
+    secrets_in_text,
 };
 use serde_json::{Value as Json, json};
 use service::ApiError;
@@ -32,12 +32,15 @@ pub(crate) struct Masker {
     /// The key of the tags. It is never written, so a tag cannot be used to check a guess.
     tags: RandomState,
     values: Values,
+    is_collecting: bool,
 }
 
-/// The values of the chosen fields.
+/// The values to mask everywhere.
 #[derive(Default)]
 struct Values {
     texts: BTreeSet<String>,
+    /// How many of them the presets have found. They have a limit of their own, so that they crowd out no chosen field.
+    secret_count: usize,
     has_missed_some: bool,
 }
 
@@ -46,10 +49,44 @@ impl Values {
         if text.is_empty() || self.texts.contains(text) {
             return;
         }
-        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.texts.len() < INCIDENT_VALUES_MAX {
+        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.texts.len() - self.secret_count < INCIDENT_VALUES_MAX {
             self.texts.insert(text.to_owned());
         } else {
             self.has_missed_some = true;
+        }
+    }
+
+    /// Adds a secret that a preset has found. Presets also find flags, names and placeholders, which would mask unrelated text.
+    fn add_secret(&mut self, secret: &str) {
+        if secret.contains(MARKER.trim_end_matches(']')) {
+            return;
+        }
+        self.add_secret_part(secret);
+        // A header holds its secret after a scheme, or among other cookies.
+        for word in
+            secret.split([' ', ';', '=', ',']).filter(|word| !word.bytes().all(|byte| byte.is_ascii_alphabetic()))
+        {
+            self.add_secret_part(word);
+        }
+    }
+
+    fn add_secret_part(&mut self, part: &str) {
+        let is_word = part.bytes().all(|byte| byte.is_ascii_alphabetic());
+        let bytes_min = if is_word { INCIDENT_SECRET_WORD_BYTES_MIN } else { INCIDENT_SECRET_BYTES_MIN };
+        if part.len() < bytes_min || !part.contains(char::is_alphanumeric) {
+            return;
+        }
+        // A long token is followed in pieces of about equal length.
+        let piece_bytes = part.len().div_ceil(part.len().div_ceil(*INCIDENT_VALUE_BYTES.end()));
+        let mut rest = part;
+        while rest.len() >= INCIDENT_SECRET_BYTES_MIN {
+            let (piece, after) = rest.split_at(rest.ceil_char_boundary(piece_bytes));
+            rest = after;
+            if self.secret_count < INCIDENT_SECRETS_MAX {
+                self.secret_count += usize::from(self.texts.insert(piece.to_owned()));
+            } else if !self.texts.contains(piece) {
+                self.has_missed_some = true;
+            }
         }
     }
 }
@@ -60,7 +97,9 @@ impl Masker {
         if fields.len() > INCIDENT_FIELDS_MAX {
             return Err(ApiError::parameter("mask", format!("at most {INCIDENT_FIELDS_MAX} fields can be masked")));
         }
-        let mut masker = Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default() };
+        let is_collecting = !keeps_secrets || !fields.is_empty();
+        let mut masker =
+            Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default(), is_collecting };
         for (preset, name) in PRESETS.into_iter().filter(|_| !keeps_secrets) {
             masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
         }
@@ -83,9 +122,9 @@ impl Masker {
         self.rules.iter().filter(|(_, shown)| is_wanted(&shown.kind)).map(|(rule, _)| rule).collect()
     }
 
-    /// True in the first pass: there are chosen fields, and [`Masker::follow_values`] has not been called.
+    /// True in the first pass: there are rules, and [`Masker::follow_values`] has not been called.
     pub(crate) fn is_collecting(&self) -> bool {
-        self.rules.last().is_some_and(|(_, shown)| shown.kind == "field")
+        self.is_collecting
     }
 
     pub(crate) fn has_missed_values(&self) -> bool {
@@ -98,29 +137,37 @@ impl Masker {
 
     /// Whether the value of this key is masked whole, on its own or with a map that holds it.
     pub(crate) fn is_secret(&self, key: &str) -> bool {
-        let rules = self.rules(|kind| kind != "values");
-        key.match_indices('.').map(|(dot, _)| &key[..dot]).chain([key]).any(|path| masks_key(&rules, path))
+        masks_key(&self.rules(|kind| kind != "values"), key)
     }
 
-    /// Remembers the values of chosen fields in a text.
+    /// Remembers the secrets and the values of chosen fields in a text.
     pub(crate) fn collect_text(&mut self, text: &str) {
         let mut values = std::mem::take(&mut self.values);
         secrets_in_text(&self.rules(|kind| kind == "field"), text, &mut |value| values.add(value));
+        secrets_in_text(&self.rules(|kind| kind == "preset"), text, &mut |secret| values.add_secret(secret));
         self.values = values;
     }
 
-    /// Remembers the values of chosen fields in a request.
+    /// Remembers the secrets and the values of chosen fields in a request.
     pub(crate) fn collect(&mut self, form: RequestForm, request: &[u8], left_out: &[u32]) -> Result<(), MaskError> {
         let mut values = std::mem::take(&mut self.values);
-        let rules = self.rules(|kind| kind == "field");
-        let job = MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: None };
-        let outcome = secrets_in_request(request, &job, &mut |value| values.add(value));
+        let search = |wanted: &str, report: &mut dyn FnMut(&str)| {
+            let rules = self.rules(|kind| kind == wanted);
+            let job = MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: None };
+            if rules.is_empty() { Ok(()) } else { secrets_in_request(request, &job, report) }
+        };
+        let outcome = search("field", &mut |value| values.add(value))
+            .and_then(|()| search("preset", &mut |secret| values.add_secret(secret)));
         self.values = values;
         outcome
     }
 
     /// Masks the remembered values in every text from now on.
     pub(crate) fn follow_values(&mut self) -> Result<(), ApiError> {
+        self.is_collecting = false;
+        if self.values.texts.is_empty() {
+            return Ok(());
+        }
         // In reverse order a value comes before its prefixes, so the longest one matches.
         let (short, others): (Vec<_>, Vec<_>) =
             self.values.texts.iter().rev().partition(|value| is_short_number(value));
