@@ -5,6 +5,7 @@
 //!
 //! Always true:
 //! - only known fields are copied, and each text among them is searched: what cannot be walked is left out;
+//! - a flattened key is a path, so a value is masked alike in `{"a": {"b": …}}` and under `a.b`;
 //! - a text that is JSON stays JSON, and everything around a secret keeps its spelling;
 //! - the output is at most as long as the caller allows, and other memory is at most [`scratch_bytes`].
 //!

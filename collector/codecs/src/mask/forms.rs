@@ -17,6 +17,10 @@ pub enum RequestForm {
     Otlp(Telemetry),
     /// Prometheus remote write 1.0, or 2.0 in that form.
     RemoteWrite,
+    /// The logs that a push of Loki's was translated into. Its names cannot have dots, so `address_street` is a path.
+    Loki,
+    /// The spans that a request of Zipkin's was translated into. The name of an event is the outer key of a JSON object.
+    Zipkin,
 }
 
 /// The fields of a message, by number.
@@ -36,6 +40,8 @@ pub(super) enum Holds {
     Value,
     /// A `KeyValue`.
     Attribute,
+    /// An event of a span.
+    Event,
     /// A label of remote write.
     Label,
     /// A message without records.
@@ -81,8 +87,8 @@ macro_rules! export_of {
 impl RequestForm {
     pub(super) fn fields(self) -> Form {
         match self {
-            RequestForm::Otlp(Telemetry::Logs) => export_of!(Record(LOG_RECORD)),
-            RequestForm::Otlp(Telemetry::Spans) => export_of!(Record(SPAN)),
+            RequestForm::Otlp(Telemetry::Logs) | RequestForm::Loki => export_of!(Record(LOG_RECORD)),
+            RequestForm::Otlp(Telemetry::Spans) | RequestForm::Zipkin => export_of!(Record(SPAN)),
             RequestForm::Otlp(Telemetry::Metrics) => export_of!(Holds::Metric),
             RequestForm::RemoteWrite => WRITE_REQUEST,
         }
@@ -134,7 +140,7 @@ const SPAN: Form = &[
     (span::START_TIME_UNIX_NANO, Number),
     (span::END_TIME_UNIX_NANO, Number),
     (span::DROPPED_ATTRIBUTES_COUNT, Number),
-    (span::EVENTS, Message(SPAN_EVENT)),
+    (span::EVENTS, Holds::Event),
     (span::DROPPED_EVENTS_COUNT, Number),
     (span::LINKS, Message(SPAN_LINK)),
     (span::DROPPED_LINKS_COUNT, Number),
@@ -142,7 +148,7 @@ const SPAN: Form = &[
     (span::FLAGS, Number),
 ];
 
-const SPAN_EVENT: Form = &[
+pub(super) const SPAN_EVENT: Form = &[
     (span_event::TIME_UNIX_NANO, Number),
     (span_event::NAME, Text),
     (span_event::ATTRIBUTES, Attribute),

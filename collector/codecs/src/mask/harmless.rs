@@ -105,6 +105,15 @@ const CHOSEN: [&str; 14] = [
     "credentials",
 ];
 
+/// Attributes of OpenTelemetry's conventions and of common libraries that describe a secret, and hold none.
+const CONVENTIONAL_KEYS: [&str; 5] = [
+    "gen_ai.token.type",
+    "aws.secretsmanager.secret.arn",
+    "k8s.secret.name",
+    "aspnetcore.authorization.",
+    "spring.security.authorization.",
+];
+
 /// The longest word that is taken for English. Generated tokens are longer, or have digits or capitals.
 const WORD_BYTES_MAX: usize = 12;
 /// The longest word in the name of a Kubernetes object that is not taken for a key.
@@ -133,6 +142,16 @@ pub(super) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
                 is_qualifier || matches!(value, [sign] if sign.is_ascii_punctuation()) || is_reason(text, pair, start)
             }
         }
+}
+
+/// True for a key such as `gen_ai.token.type`, which only looks like the child of a secret.
+pub(super) fn is_conventional_key(path: &[u8]) -> bool {
+    // Loki's clients write each dot as `_`.
+    let is_same = |(one, other): (&u8, u8)| *one == other || b"._".contains(one) && b"._".contains(&other);
+    CONVENTIONAL_KEYS.iter().any(|key| {
+        let has_length = if key.ends_with('.') { path.len() > key.len() } else { path.len() == key.len() };
+        has_length && path.iter().zip(key.bytes()).all(is_same)
+    })
 }
 
 fn is_one_of(word: &[u8], words: &[&str]) -> bool {

@@ -93,6 +93,13 @@ pub(super) fn is_quote(byte: u8) -> bool {
 }
 
 impl Pair {
+    /// True for `key=value`, and for a member of JSON. Any other colon may follow a mere name, as in `token.go:42`.
+    pub(super) fn is_of_data(&self, text: &[u8]) -> bool {
+        let before_quote = head(text, self.key.start).split_last().filter(|(quote, _)| is_quote(**quote));
+        text.get(self.separator) == Some(&b'=')
+            || before_quote.is_some_and(|(_, before)| matches!(before.trim_ascii_end().last(), Some(b'{' | b',')))
+    }
+
     /// Its value, as far as that can be a key.
     pub(super) fn value_as_key(&self, text: &[u8]) -> Range<usize> {
         let start = run_end(text, self.separator + 1, |byte| is_quote(byte) || byte == b' ' || byte == b'>');

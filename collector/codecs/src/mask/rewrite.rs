@@ -1,17 +1,20 @@
 //! Copies a request field by field, as [`forms`](super::forms) describes it, and masks each text on the way.
 
-use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm};
+use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm, SPAN_EVENT};
 use super::harmless::Place;
 use super::pairs::{holds_name, holds_value, key_of_item};
 use super::rule::MaskRule;
 use super::secrets::{report_marked, report_text};
 use super::text::{Searcher, Tagger, render, write_marker};
-use crate::limits::VALUE_DEPTH_MAX;
+use super::{head, tail};
+use crate::limits::{ATTRIBUTES_MAX, MASK_PATH_BYTES_MAX, MASK_TEXT_BYTES_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::records::points_of;
-use crate::otlp::schema::{any_value, key_value, value_list};
+use crate::otlp::schema::{any_value, key_value, span_event, value_list};
 use crate::protobuf::{Field, Fields, Malformed, MessageWriter};
 use crate::remote_write::{NAME_LABEL, label, read_label};
 use model::Telemetry;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// Space beyond the limit for the keys and lengths of open messages, which are written before the limit is checked.
 const SLACK_BYTES: usize = 4 * 1024;
@@ -76,8 +79,12 @@ fn rewrite(body: &[u8], job: &MaskJob<'_>, report: Option<&mut dyn FnMut(&str)>)
         points: None,
         place: match job.form {
             RequestForm::RemoteWrite | RequestForm::Otlp(Telemetry::Metrics) => Place::Label,
-            RequestForm::Otlp(Telemetry::Logs | Telemetry::Spans) => Place::Field,
+            RequestForm::Otlp(Telemetry::Logs | Telemetry::Spans) | RequestForm::Loki | RequestForm::Zipkin => {
+                Place::Field
+            }
         },
+        form: job.form,
+        event_name: None,
     };
     rewriter.fields(body, job.form.fields())?;
     let counts = rewriter.searcher.counts;
@@ -101,20 +108,32 @@ struct Rewriter<'a, 'o, 'r> {
     points: Option<&'a [u8]>,
     /// Where the attributes of this request stand.
     place: Place<'static>,
+    form: RequestForm,
+    /// The outer key of the current annotation of Zipkin's.
+    event_name: Option<&'a [u8]>,
 }
+
+/// The rules that the attributes `PARENT.name` of one message match, by parent.
+type NamedParents<'a> = BTreeMap<&'a [u8], usize>;
 
 type Outcome = Result<(), MaskError>;
 
 impl<'a> Rewriter<'a, '_, '_> {
     fn fields(&mut self, message: &'a [u8], form: Form) -> Outcome {
         let (mut fields, mut histograms) = (Fields::new(message), None);
+        let mut named_parents = None;
         while let Some(field) = fields.next()? {
             let Some((_, holds)) = form.iter().find(|(number, _)| *number == field.number) else { continue };
             let (start, ordinal) = (self.out.len(), self.ordinal);
             if matches!(holds, Holds::NativeHistogram) {
                 histograms = Some(field.number);
             }
-            match self.field(field, *holds) {
+            let outcome = if matches!(holds, Holds::Attribute) {
+                self.listed_attribute(field, message, &mut named_parents)
+            } else {
+                self.field(field, *holds)
+            };
+            match outcome {
                 // Validation does not read every field. A broken one cannot be searched, so it is left out.
                 Err(MaskError::Malformed(_)) if self.ordinal == ordinal => self.out.truncate(start),
                 outcome => outcome?,
@@ -139,6 +158,7 @@ impl<'a> Rewriter<'a, '_, '_> {
             Holds::Text => self.text(number, field.bytes()?),
             Holds::Value => self.nested(field, |this, value| this.value(value, 1)),
             Holds::Attribute => self.nested(field, |this, attribute| this.attribute(attribute, None, 1)),
+            Holds::Event => self.nested(field, Self::event),
             Holds::Label => self.nested(field, Self::label),
             Holds::Message(form) => self.nested(field, |this, message| this.fields(message, form)),
             Holds::Envelope(form) => self.envelope(field, form),
@@ -162,6 +182,61 @@ impl<'a> Rewriter<'a, '_, '_> {
                 self.nested(field, |this, points| this.fields(points, form))
             }
             Holds::Id(_) | Holds::Points(_) | Holds::NativeHistogram => Ok(()),
+        }
+    }
+
+    /// Masks an attribute of `message`. A flattened `{"name": "password", "value": "a"}` is two of them, in any order.
+    fn listed_attribute(
+        &mut self,
+        field: Field<'a>,
+        message: &'a [u8],
+        parents: &mut Option<NamedParents<'a>>,
+    ) -> Outcome {
+        let key = last_bytes(field.bytes()?, key_value::KEY)?.unwrap_or_default();
+        let mut named = None;
+        if holds_value(key) {
+            let parents = parents.get_or_insert_with(|| self.named_parents(message, field.number));
+            named = parents.get(parent_of(key)).copied();
+        }
+        self.nested(field, |this, attribute| this.attribute(attribute, named, 1))
+    }
+
+    fn named_parents(&mut self, message: &'a [u8], number: u32) -> NamedParents<'a> {
+        let mut parents = NamedParents::new();
+        let mut fields = Fields::new(message);
+        while let Ok(Some(field)) = fields.next_numbered(number) {
+            let attribute = field.bytes().unwrap_or_default();
+            if let Some(rule) = name_in(attribute).and_then(|name| self.searcher.rule_of_key(name))
+                && let Ok(Some(key)) = last_bytes(attribute, key_value::KEY)
+            {
+                parents.insert(parent_of(key), rule);
+            }
+            // No record has more attributes. The limit keeps those of a resource within the scratch memory.
+            if parents.len() >= ATTRIBUTES_MAX as usize {
+                break;
+            }
+        }
+        parents
+    }
+
+    fn event(&mut self, message: &'a [u8]) -> Outcome {
+        if self.form == RequestForm::Zipkin {
+            self.event_name = last_bytes(message, span_event::NAME)?;
+        }
+        let outcome = self.fields(message, SPAN_EVENT);
+        self.event_name = None;
+        outcome
+    }
+
+    /// The path that the key of an attribute stands for, where a protocol has spelled it otherwise.
+    fn path_of(&self, key: &'a [u8]) -> Cow<'a, [u8]> {
+        match self.event_name {
+            // The name is copied for each attribute, so only its end is.
+            Some(name) => [tail(name, name.len().saturating_sub(MASK_PATH_BYTES_MAX)), b".", key].concat().into(),
+            None if self.form == RequestForm::Loki && key.len() <= MASK_TEXT_BYTES_MAX && key.contains(&b'_') => {
+                key.iter().map(|byte| if *byte == b'_' { b'.' } else { *byte }).collect()
+            }
+            None => key.into(),
         }
     }
 
@@ -197,7 +272,8 @@ impl<'a> Rewriter<'a, '_, '_> {
         if let Some(key) = key {
             self.text(key_value::KEY, key)?;
         }
-        self.under_key(key.unwrap_or_default(), |this, rule| {
+        let path = self.path_of(key.unwrap_or_default());
+        self.under_key(&path, |this, rule| {
             let named = named.filter(|_| key.is_some_and(holds_value));
             let mut fields = Fields::new(message);
             while let Some(field) = fields.next()? {
@@ -399,6 +475,11 @@ fn last_bytes(message: &[u8], number: u32) -> Result<Option<&[u8]>, Malformed> {
         }
     }
     Ok(last)
+}
+
+/// What precedes the last dot of a flattened key.
+fn parent_of(key: &[u8]) -> &[u8] {
+    head(key, memchr::memrchr(b'.', key).unwrap_or(0))
 }
 
 /// The text of an entry that names the entry `value` of its map.

@@ -1,9 +1,10 @@
 //! A rule: the keys whose values are secret, and the patterns of secrets.
 
-use super::harmless::{Place, is_harmless};
+use super::harmless::{Place, is_conventional_key, is_harmless};
+use super::head;
 use super::numbers::NumberKind;
 use super::presets::Preset;
-use crate::limits::{MASK_REGEX_BYTES_MAX, MASK_REGEX_CACHE_BYTES};
+use crate::limits::{MASK_PATH_BYTES_MAX, MASK_REGEX_BYTES_MAX, MASK_REGEX_CACHE_BYTES};
 use regex::bytes::{Regex, RegexBuilder};
 use std::ops::Range;
 
@@ -13,12 +14,16 @@ const SECRET_GROUP: &str = "secret";
 const BOUNDARY: &str = r#"[.\[\]'"]"#;
 /// The indexes of a flattened list. They follow a [`BOUNDARY`].
 const INDEXES: &str = r#"[.\[\]'"0-9]*"#;
+/// The suffix of a private element of syslog, as in `user@32473.email`.
+const ENTERPRISE: &str = "(?:@[0-9]+)?";
 
 /// A compiled rule.
 #[derive(Debug, Clone)]
 pub struct MaskRule {
     /// Matches the end of a dotted path of keys.
-    pub(super) keys: Option<Regex>,
+    keys: Option<Regex>,
+    /// Matches one of `keys` anywhere in a path. One search with it rules out all parents of most keys.
+    keys_anywhere: Option<Regex>,
     /// Those of `keys` that the operator named. Their values are masked however harmless they look.
     own_keys: Option<Regex>,
     pub(super) patterns: Vec<Pattern>,
@@ -71,7 +76,9 @@ impl MaskRule {
     /// Compiles a rule.
     ///
     /// A field matches a key, or its last segments between dots or brackets, in any case. Indexes and a last segment `value` are
-    /// ignored. `*` stands for any characters. `-` and `_` stand for each other, and between words also for nothing.
+    /// ignored. `*` stands for any characters. `-` and `_` stand for each other and for a dot, and between words also
+    /// for nothing. A dot also stands for `_`.
+    /// The value of a flattened key such as `address.street` is masked like the map `address` that it came from.
     /// A pattern masks its group `secret`, or else its whole match.
     pub fn new(presets: &[Preset], fields: &[&str], patterns: &[&str]) -> Result<MaskRule, MaskRuleError> {
         let all_fields: Vec<&str> = presets.iter().flat_map(|preset| preset.fields()).chain(fields).copied().collect();
@@ -80,6 +87,7 @@ impl MaskRule {
             ready.map(|(source, confirm)| Ok(Pattern { confirm: *confirm, is_custom: false, ..pattern(source)? }));
         Ok(MaskRule {
             keys: keys_regex(&all_fields)?,
+            keys_anywhere: fields_regex(&all_fields, &format!("(?:{BOUNDARY}|$)"))?,
             own_keys: keys_regex(fields)?,
             patterns: ready.chain(patterns.iter().map(|source| pattern(source))).collect::<Result<_, _>>()?,
             numbers: presets.iter().filter_map(|preset| preset.numbers()).collect(),
@@ -96,13 +104,40 @@ impl MaskRule {
         Ok(MaskRule { excepted_keys: keys_regex(fields)?, excepted_values, ..self })
     }
 
+    /// Tells whether `path` ends with one of its fields.
+    pub(super) fn has_key(&self, path: &[u8]) -> bool {
+        self.is_field(self.keys.as_ref(), path)
+    }
+
+    /// Tells whether `path` ends with one of its fields, or leads through one.
+    pub(super) fn has_key_or_parent(&self, path: &[u8]) -> bool {
+        if !self.keys_anywhere.as_ref().is_some_and(|keys| keys.is_match(path)) {
+            return false;
+        }
+        self.has_key(path) || self.has_parent(self.keys.as_ref(), path) && !is_conventional_key(path)
+    }
+
     /// Tells whether the rule masks this value of the key that `path` ends with.
     pub(super) fn masks_field(&self, path: &[u8], value: &[u8], place: Place<'_>) -> bool {
-        let matches = |keys: &Option<Regex>| keys.as_ref().is_some_and(|keys| keys.is_match(path));
-        matches(&self.keys)
-            && !self.excepts_key(path)
+        let own_keys = self.own_keys.as_ref();
+        self.has_key_or_parent(path)
             && !self.excepts_value(value)
-            && (matches(&self.own_keys) || !is_harmless(path, value, place))
+            && (self.is_field(own_keys, path) || self.has_parent(own_keys, path) || !is_harmless(path, value, place))
+    }
+
+    fn is_field(&self, keys: Option<&Regex>, path: &[u8]) -> bool {
+        keys.is_some_and(|keys| keys.is_match(path)) && !self.excepts_key(path)
+    }
+
+    fn has_parent(&self, keys: Option<&Regex>, path: &[u8]) -> bool {
+        if keys.is_none() || self.excepts_key(path) {
+            return false;
+        }
+        // Trying each parent takes quadratic time, so a long path is masked if it has a field anywhere.
+        if path.len() > MASK_PATH_BYTES_MAX {
+            return true;
+        }
+        memchr::memchr2_iter(b'.', b'[', path).any(|end| self.is_field(keys, head(path, end)))
     }
 
     pub(super) fn excepts_key(&self, path: &[u8]) -> bool {
@@ -151,8 +186,13 @@ fn compile(source: &str) -> Result<Regex, MaskRuleError> {
 
 /// Matches the end of a path with one of the fields; `None` without fields.
 fn keys_regex(fields: &[&str]) -> Result<Option<Regex>, MaskRuleError> {
+    fields_regex(fields, &format!("(?:{BOUNDARY}{INDEXES}(?:values?{INDEXES})?)?$"))
+}
+
+/// Matches one of the fields where `end` follows it; `None` without fields.
+fn fields_regex(fields: &[&str], end: &str) -> Result<Option<Regex>, MaskRuleError> {
     let fields = fields.iter().map(|field| key_regex(field)).collect::<Result<Vec<_>, _>>()?.join("|");
-    let keys = format!("(?i)(?:^|{BOUNDARY})(?:{fields})(?:_[0-9]+)?(?:{BOUNDARY}{INDEXES}(?:values?{INDEXES})?)?$");
+    let keys = format!("(?i)(?:^|{BOUNDARY})(?:{fields})(?:_[0-9]+)?{ENTERPRISE}{end}");
     (!fields.is_empty()).then(|| compile(&keys)).transpose()
 }
 
@@ -169,9 +209,9 @@ fn key_regex(field: &str) -> Result<String, MaskRuleError> {
             && rest.get(1..).is_some_and(|after| after.starts_with(char::is_alphanumeric));
         match character {
             '*' => regex.push_str("(?s-u:.)*"),
-            '.' => regex.extend([BOUNDARY, "(?:", INDEXES, BOUNDARY, ")?"]),
-            '-' | '_' if is_between_words => regex.push_str("[-_]?"),
-            '-' | '_' => regex.push_str("[-_]"),
+            '.' => regex.extend(["(?:_|", ENTERPRISE, BOUNDARY, "(?:", INDEXES, BOUNDARY, ")?)"]),
+            '-' | '_' if is_between_words => regex.push_str("[-_.]?"),
+            '-' | '_' => regex.push_str("[-_.]"),
             _ => regex.push_str(&regex::escape(character.encode_utf8(&mut [0; 4]))),
         }
     }

@@ -1,4 +1,5 @@
 mod requests;
+mod ways_in;
 
 use super::*;
 use proptest::prelude::*;
@@ -103,6 +104,19 @@ fn a_field_is_found_in_brackets_and_flattened_keys() {
     let rule = MaskRule::new(&[], &["user.email", "a[b]"], &[]).unwrap();
     check_with(&rule, r#"{"user[email]":"«S»","user[0].email":"«S»","a[b]":"«S»","user[id]":"1","user.2email":"1"}"#);
     check_with(&rule, "user[email]=«S» shop[email]=a");
+}
+
+#[test]
+fn a_flattened_key_is_a_path_and_the_name_of_a_file_or_class_is_none() {
+    check(&[
+        r#"{"credentials.key":"«S»","a.password[hint]":"«S»","token.0.id":‹1›,"tokens.used":1,"token.valid":true}"#,
+        r#"credentials.key=«S» password_length=8 got {"secret.data":"«S»", "secret.more": "«S»"}"#,
+        "INFO com.shop.password.ResetService : sent mail; at token.go:42; dial token.example.com:443",
+        r#"cannot parse "secret.yaml": line 3"#,
+        r#"["token.json","users.json"]"#,
+    ]);
+    let rule = presets().except(&["token.kind", "*page_token"], &[]).unwrap();
+    check_with(&rule, "token.kind=a token.id=«S» page_token.id=a page_token.pwd.old=«S»");
 }
 
 #[test]

@@ -70,17 +70,29 @@ impl<'a> Searcher<'a> {
         self.found > before
     }
 
-    /// Appends a key to the path. Returns the first rule that has it among its fields.
+    /// Appends a key to the path. Returns the first rule that has it among its fields, or one of the parents that it names, as
+    /// `address.street` does.
     pub(super) fn enter(&mut self, key: &[u8]) -> Option<usize> {
+        if memchr::memchr2(b'.', b'[', key).is_some() {
+            self.enter_with(key, MaskRule::has_key_or_parent)
+        } else {
+            self.enter_word(key)
+        }
+    }
+
+    /// Like [`Searcher::enter`], for a word that may be the name of a file, a host or a class, such as `token.go`. Only its end counts.
+    fn enter_word(&mut self, word: &[u8]) -> Option<usize> {
+        self.enter_with(word, MaskRule::has_key)
+    }
+
+    fn enter_with(&mut self, key: &[u8], has_path: fn(&MaskRule, &[u8]) -> bool) -> Option<usize> {
         let parent = self.path.len().saturating_sub(MASK_PATH_BYTES_MAX);
         if !self.path.is_empty() {
             self.path.push(b'.');
         }
         self.path.extend_from_slice(tail(key, key.len().saturating_sub(MASK_PATH_BYTES_MAX)));
         let path = if key.len() > MASK_PATH_BYTES_MAX { key } else { tail(&self.path, parent) };
-        let has_key =
-            |rule: &&MaskRule| rule.keys.as_ref().is_some_and(|keys| keys.is_match(path)) && !rule.excepts_key(path);
-        self.rules.iter().position(has_key)
+        self.rules.iter().position(|rule| has_path(rule, path))
     }
 
     /// The first rule that masks this value of the key that was entered last, for which [`Searcher::enter`] returned `rule`.
@@ -99,10 +111,10 @@ impl<'a> Searcher<'a> {
             || key_of_value(text, secret.start).is_some_and(|key| rule.excepts_key(key))
     }
 
-    /// Like [`Searcher::enter`], but leaves the path as it is.
+    /// Like [`Searcher::enter_word`], but leaves the path as it is.
     pub(super) fn rule_of_key(&mut self, key: &[u8]) -> Option<usize> {
         let parent = self.path.len();
-        let rule = self.enter(key);
+        let rule = self.enter_word(key);
         self.path.truncate(parent);
         rule
     }
@@ -165,7 +177,8 @@ impl<'a> Searcher<'a> {
             from = pair.separator + 1;
             let key = text.get(pair.key.clone()).unwrap_or_default();
             let parent = self.path.len();
-            let by_key = self.enter(key).and_then(|rule| {
+            let rule = if pair.is_of_data(text) { self.enter(key) } else { self.enter_word(key) };
+            let by_key = rule.and_then(|rule| {
                 let range = pair.value(text).range;
                 let (place, value) = (Place::Text { text, pair: &pair, start: range.start }, text.get(range.clone())?);
                 // A value that is left is read again for each pair within it.

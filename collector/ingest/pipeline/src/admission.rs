@@ -267,7 +267,7 @@ impl Ingest {
         let key = RequestKey::of(tenant, self.signal, &request.plain);
         let status = self.log.retries.look_up(key, received_at, Waiter { done, bytes });
         let Some((done, _)) = self.first(tenant, bytes, status) else { return };
-        let mut prepared = match self.prepare(request, received_at) {
+        let mut prepared = match self.prepare(request, submission.protocol, received_at) {
             Ok(prepared) => prepared,
             Err(error) if !submission.is_last_attempt && error.class().is_retryable() => return done(Err(error)),
             Err(error) => return done(Err(refused(&self.ledger, (tenant, self.signal), bytes, error))),
@@ -354,7 +354,7 @@ impl Ingest {
         let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
         let (format, coding, raw) = (Format::Protobuf, Coding::Identity, vec![plain.clone()]);
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
-        let mut prepared = self.prepare(request, self.log.clock.now()).ok()?;
+        let mut prepared = self.prepare(request, Protocol::Otlp, self.log.clock.now()).ok()?;
         prepared.entry.has_untimed = true;
         Some(prepared)
     }
@@ -389,7 +389,12 @@ impl Ingest {
         &self.tenants
     }
 
-    fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<PreparedRequest, IngestError> {
+    fn prepare(
+        &self,
+        request: IngestRequest,
+        protocol: Protocol,
+        received_at: Timestamp,
+    ) -> Result<PreparedRequest, IngestError> {
         if self.log.is_stopping() {
             return Err(IngestError::Stopping);
         }
@@ -462,7 +467,7 @@ impl Ingest {
         let (ValidatedRequest { format, coding, raw, message, validation }, left_out, by_rule) = match rules {
             None => (request, None, RuleCounts::default()),
             Some(rules) => {
-                let applied = rules.apply(request, received_at, &mut reservation);
+                let applied = rules.apply(request, protocol, received_at, &mut reservation);
                 let (masked, Applied { left_out, counts }) =
                     applied.inspect_err(|_| self.quotas.give_back(tenant, cost))?;
                 (masked, Some(left_out), counts)

@@ -11,7 +11,7 @@
 use crate::admission::{Format, Ingest};
 use crate::entry::LeftOut;
 use crate::error::IngestError;
-use crate::ledger::{AccountView, RuleCounts};
+use crate::ledger::{AccountView, Protocol, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
 use basics::{Reservation, TenantId, TenantName, Timestamp};
 use bytes::Bytes;
@@ -170,6 +170,7 @@ impl TenantRules<'_> {
     pub(crate) fn apply(
         &self,
         request: ValidatedRequest,
+        protocol: Protocol,
         received_at: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<(ValidatedRequest, Applied), IngestError> {
@@ -177,6 +178,8 @@ impl TenantRules<'_> {
         let mut ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let dropped = self.find_dropped(&message, &validation, received_at, &mut ordinals, reservation)?;
         let (format, form) = match format {
+            Format::Protobuf if protocol == Protocol::Loki => (format, RequestForm::Loki),
+            Format::Protobuf if protocol == Protocol::Zipkin => (format, RequestForm::Zipkin),
             Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
             Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
         };
@@ -190,7 +193,9 @@ impl TenantRules<'_> {
         // The verdict is that on the request as it came, although markers may make a record longer.
         let limits = RecordLimits { record_bytes_max: u64::MAX, ..crate::writer::replay_limits(self.ingest.signal()) };
         let masked_validation = match form {
-            RequestForm::Otlp(_) => codecs::otlp::records::validate(&message, &limits, received_at)?,
+            RequestForm::Otlp(_) | RequestForm::Loki | RequestForm::Zipkin => {
+                codecs::otlp::records::validate(&message, &limits, received_at)?
+            }
             RequestForm::RemoteWrite => codecs::remote_write::validate(&message, &limits)?,
         };
         assert_eq!(

@@ -99,6 +99,8 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
         signal: match member.form() {
             RequestForm::Otlp(signal) => signal,
             RequestForm::RemoteWrite => Telemetry::Metrics,
+            RequestForm::Loki => Telemetry::Logs,
+            RequestForm::Zipkin => Telemetry::Spans,
         },
         records_max: RECORDS_MAX,
         record_bytes_max: RECORD_BYTES_MAX,
@@ -111,7 +113,9 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
 
 pub(crate) fn validate(member: Member, request: &[u8]) -> Result<Validated, CodecError> {
     match member.form() {
-        RequestForm::Otlp(_) => records::validate(request, &limits(member), Timestamp(0)).map(Validated),
+        RequestForm::Otlp(_) | RequestForm::Loki | RequestForm::Zipkin => {
+            records::validate(request, &limits(member), Timestamp(0)).map(Validated)
+        }
         RequestForm::RemoteWrite => remote_write::validate(request, &limits(member)).map(Validated),
     }
 }

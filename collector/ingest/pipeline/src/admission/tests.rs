@@ -258,7 +258,7 @@ fn the_verdict_that_is_booked_is_one_sum_a_reason_however_many_records_are_rejec
     records.extend(vec![LogRecord { time_unix_nano: u64::MAX, ..LogRecord::default() }; 5_000]);
     records.push(record("good"));
     let request = shop.request(Format::Protobuf, Coding::Identity, encoded(records));
-    let prepared = shop.ingest.prepare(request, NOW).unwrap();
+    let prepared = shop.ingest.prepare(request, Protocol::Otlp, NOW).unwrap();
     let sums: Vec<_> = prepared.sums.rejected.clone().into_iter().collect();
     assert_eq!(sums, [("time_unreadable", 5_000), ("too_old", 10_000)]);
 }
