@@ -212,5 +212,21 @@ pub(crate) enum TokenCommand {
     New(NewTokenArgs),
 }
 
+/// A message of the parser without the secrets among the typed `words`; `None` if it repeats none.
+pub(crate) fn without_secrets(message: &str, words: &[String]) -> Option<String> {
+    const SECRET_OPTIONS: [&str; 4] = ["password", "token", "secret", "key"];
+    let mut redacted = message.to_owned();
+    for word in words {
+        let shown = match word.split_once('=') {
+            Some((option, _)) if option.starts_with('-') && SECRET_OPTIONS.iter().any(|end| option.ends_with(end)) => {
+                format!("{option}=…")
+            }
+            Some(_) | None => service::secret::shown_within(word).into_owned(),
+        };
+        redacted = redacted.replace(word, &shown);
+    }
+    (redacted != message).then_some(redacted)
+}
+
 #[cfg(test)]
 mod tests;

@@ -139,7 +139,10 @@ fn run(line: CommandLine) -> Result<(), Failure> {
 fn print_parser_message(error: clap::Error) -> std::process::ExitCode {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     let error = command_line::tips::explained(error, &words);
-    basics::ignore_error(error.print(), "the exit code says it too");
+    match command_line::without_secrets(&error.render().to_string(), &words) {
+        Some(message) if error.use_stderr() => eprint!("{message}"),
+        Some(_) | None => basics::ignore_error(error.print(), "the exit code says it too").unwrap_or_default(),
+    }
     if error.use_stderr() { ExitCode::Usage.into() } else { ExitCode::Fine.into() }
 }
 

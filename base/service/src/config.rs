@@ -9,6 +9,7 @@
 //! - one run reports every error, each with its line, column, key and the allowed values (if a list has an unreadable
 //!   entry, what [`Config::check`] finds in its other entries is reported once that entry is fixed);
 //! - a variable's text is a value, never structure: `${env:X}` cannot add keys;
+//! - no error shows a secret, wherever a typing error has moved it;
 //! - the published JSON Schema is the one that is enforced.
 //!
 //! Start at [`load`].

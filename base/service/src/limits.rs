@@ -13,9 +13,6 @@ pub const CONFIG_NODES_MAX: usize = 50_000;
 /// Most errors listed at once; the rest is counted.
 pub const CONFIG_ERRORS_MAX: usize = 100;
 
-/// Most configuration values that are hidden in messages. Beyond this, only addresses are redacted.
-pub(crate) const HIDDEN_TEXTS_MAX: usize = 1_000;
-
 /// Most tokens in a token file: each is compared on every request (200 ns for a thousand).
 pub const TOKENS_MAX: usize = 1_000;
 /// Hashes active at once per token: the one in use and the one that replaces it.

@@ -1,6 +1,7 @@
 //! Values that must stay hidden from `Debug`, `Display` and `Serialize`.
 //!
-//! Also redacts texts that contain secrets: [`shown`] for one value, [`shown_within`] for a message.
+//! Also redacts texts that may contain secrets: [`shown`] for an address, [`shown_value`] for any value of a configuration,
+//! [`shown_file`] for the path of a secret, and [`shown_within`] for a message.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,6 +9,13 @@ use std::path::Path;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer};
+
+/// How each of our tokens begins.
+pub(crate) const TOKEN_PREFIX: &str = "otr_";
+/// A word of letters and digits that is at least this long is taken for a generated secret.
+const GENERATED_BYTES_MIN: usize = 16;
+/// A longer word after a number is not taken for its unit.
+const UNIT_BYTES_MAX: usize = 9;
 
 /// A value that prints as `(secret)` wherever it is printed.
 #[derive(Clone)]
@@ -66,38 +74,129 @@ impl Secret<String> {
 /// Redacts an address to its scheme and host. A password comes before the `@`, and the key of a webhook is in the path
 /// or query. Other texts are returned unchanged.
 pub fn shown(text: &str) -> Cow<'_, str> {
-    // An address with a typo in its scheme is still an address, and the message is usually about that typo.
-    let slip = ["://", "//", ":/"].into_iter().find_map(|sign| Some((text.split_once(sign)?, sign)));
-    let (scheme, rest) = match slip {
-        Some(((scheme, rest), sign)) if !scheme.is_empty() && !scheme.contains('/') => {
-            (format!("{scheme}{sign}"), rest)
-        }
-        _ if text.contains('@') || text.contains('?') => (String::new(), text),
-        _ => return Cow::Borrowed(text),
-    };
-    // An unencoded password may contain any character, so the last `@` counts.
-    let (user, rest) = rest.rsplit_once('@').map_or(("", rest), |(_, host)| ("…@", host));
-    let (host, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let sign = path.chars().next().filter(|_| path.len() > 1);
-    if user.is_empty() && sign.is_none() {
+    let (scheme, rest) = text.split_at(scheme_bytes(text));
+    if scheme.is_empty() && !text.contains(['@', '?']) && !begins_with_domain(text) {
         return Cow::Borrowed(text);
     }
-    let path = sign.map(|sign| format!("{sign}…")).unwrap_or_default();
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    // The `@` may end a password that was not encoded, or be a part of a key, so any piece may be the secret.
+    if path.contains('@') {
+        return Cow::Owned(format!("{scheme}…"));
+    }
+    let (user, host) = authority.rsplit_once('@').map_or(("", authority), |(_, host)| ("…@", host));
+    // A user and a password that have lost their `@`, or the host after it.
+    if !is_host_and_port(host) {
+        return Cow::Owned(format!("{scheme}…"));
+    }
+    let path = match path.split_at_checked(1) {
+        Some((sign, rest)) if !rest.is_empty() => format!("{sign}…"),
+        Some(_) | None if user.is_empty() => return Cow::Borrowed(text),
+        Some(_) | None => String::new(),
+    };
     Cow::Owned(format!("{scheme}{user}{host}{path}"))
 }
 
-/// Applies [`shown`] to every address in a message, whether it is a word or a quoted text.
+/// The length of `https://`. An address with a typo there is still an address, and the message is usually about that typo.
+fn scheme_bytes(text: &str) -> usize {
+    let rest = text.trim_start_matches(|sign: char| sign.is_ascii_alphanumeric() || sign == '+');
+    let name_bytes = text.len() - rest.len();
+    match ["://", "//", ":/"].into_iter().find(|sign| rest.starts_with(sign)) {
+        Some(sign) if name_bytes > 0 => name_bytes + sign.len(),
+        Some(_) | None => 0,
+    }
+}
+
+/// True for an address without its scheme, such as `hooks.example/KEY`.
+fn begins_with_domain(text: &str) -> bool {
+    let Some((host, _)) = text.split_once('/') else { return false };
+    host.contains(':') || host.rsplit_once('.').is_some_and(|(name, top)| !name.is_empty() && top.len() > 1)
+}
+
+/// True for a host with an optional port of digits, or a list of these.
+pub fn is_host_and_port(text: &str) -> bool {
+    text.split(',').all(|address| {
+        let (host, port) = match address.rsplit_once(':') {
+            Some((host, port)) if !port.ends_with(']') => (host, port),
+            Some(_) | None => (address, ""),
+        };
+        let is_ipv6 = host.contains(':') && host.chars().all(|sign| sign.is_ascii_hexdigit() || "[]:.".contains(sign));
+        let is_name = host.chars().all(|sign| sign.is_alphanumeric() || "-._".contains(sign));
+        (is_ipv6 || is_name) && port.bytes().all(|byte| byte.is_ascii_digit())
+    })
+}
+
+/// Redacts any value of a configuration. Besides addresses, it cuts what a typing error may have joined to the value: the next
+/// line, or the value of a key that has lost its colon or its space.
+pub fn shown_value(text: &str) -> Cow<'_, str> {
+    if is_quantity(text) || is_host_and_port(text) && !has_generated_word(text) {
+        return Cow::Borrowed(text);
+    }
+    // An `@` after a space or `=` ends a password with such a sign, or is inside a secret that was joined to the value.
+    let (_, joined) = text.split_once(|sign: char| sign.is_whitespace() || sign == '=').unwrap_or_default();
+    if joined.contains('@') {
+        return Cow::Owned(format!("{}…", text.split_at(scheme_bytes(text)).0));
+    }
+    if let Some((first, _)) = text.split_once(char::is_whitespace) {
+        return Cow::Owned(format!("{}…", shown_value(first).trim_end_matches('…')));
+    }
+    let address = shown(text);
+    if address != text || scheme_bytes(text) > 0 {
+        return address;
+    }
+    if has_generated_word(text) {
+        return Cow::Borrowed("…");
+    }
+    match text.split_inclusive([':', '=']).next() {
+        Some(key) if key.len() < text.len() => Cow::Owned(format!("{key}…")),
+        Some(_) | None => address,
+    }
+}
+
+/// True for a number and a unit, such as `10 seconds`.
+fn is_quantity(text: &str) -> bool {
+    let Some((number, unit)) = text.split_once(' ') else { return false };
+    number.parse::<f64>().is_ok() && unit.len() <= UNIT_BYTES_MAX && unit.bytes().all(|byte| byte.is_ascii_alphabetic())
+}
+
+fn has_generated_word(text: &str) -> bool {
+    let mut words = text.split(|sign: char| !sign.is_ascii_alphanumeric());
+    text.contains(TOKEN_PREFIX)
+        || words.any(|word| word.len() >= GENERATED_BYTES_MIN && word.contains(|sign: char| sign.is_ascii_digit()))
+}
+
+/// The path of a file that holds a secret, unless it may be the secret itself, given in place of its file.
+pub fn shown_file(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_rooted = ["/", "./", "../", "~/"].iter().any(|start| text.starts_with(start));
+    let has_extension = path.extension().is_some_and(|extension| extension.len() <= "token".len());
+    let is_plain = !text.contains(['\n', '+', '=', ':', '@']) && !text.contains(TOKEN_PREFIX);
+    if path.exists() || is_plain && (is_rooted || has_extension) { text } else { "…".to_owned() }
+}
+
+/// Applies [`shown`] to every address in a message, whether it is a word or a quoted text, and cuts our tokens off.
 pub fn shown_within(message: &str) -> Cow<'_, str> {
-    if !message.contains("://") {
+    if !message.contains("://") && !message.contains(TOKEN_PREFIX) {
         return Cow::Borrowed(message);
     }
     let is_border =
         |sign: char| sign.is_whitespace() || matches!(sign, '"' | '`' | '\'' | '<' | '>' | '(' | ')' | ',' | ';');
     let pieces = message.split_inclusive(is_border).map(|piece| {
         let (word, border) = piece.split_at(piece.trim_end_matches(is_border).len());
-        if word.contains("://") { format!("{}{border}", shown(word)) } else { piece.to_owned() }
+        let Some((before, _)) = word.split_once("://") else { return piece.to_owned() };
+        // The address may follow a key, as in `url=https://…`.
+        let start = before.trim_end_matches(|sign: char| sign.is_ascii_alphanumeric()).len();
+        let (key, address) = word.split_at(start);
+        format!("{key}{}{border}", shown(address))
     });
-    Cow::Owned(pieces.collect())
+    Cow::Owned(without_tokens(&pieces.collect::<String>()))
+}
+
+/// Cuts each token in a text off after its prefix.
+fn without_tokens(text: &str) -> String {
+    let is_of_token = |next: char| next.is_ascii_alphanumeric() || matches!(next, '-' | '_');
+    let mut pieces = text.split(TOKEN_PREFIX);
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |out, piece| format!("{out}{TOKEN_PREFIX}...{}", piece.trim_start_matches(is_of_token)))
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ pub struct TlsFiles {
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file cannot be read or holds something else.
-    #[error("cannot read {what} from {}: {reason}", path.display())]
+    #[error("cannot read {what} from {}: {reason}", crate::secret::shown_file(path))]
     File {
         /// What the file should hold.
         what: &'static str,

@@ -172,6 +172,16 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     Ok(documents)
 }
 
+/// A key as an error may show it. After a typing error a key can include its value, as in `password:secret`, so it is cut there.
+pub fn shown_key(key: &str) -> String {
+    let Some(end) = key.find(|sign: char| sign.is_whitespace() || ":=@/?&#%'\"".contains(sign)) else {
+        return key.to_owned();
+    };
+    let (name, rest) = key.split_at(end);
+    // Before any other sign there may be a piece of a password or of a URL.
+    if rest.starts_with([':', '=', ' ']) { format!("{name}…") } else { "…".to_owned() }
+}
+
 fn error_at(at: &Marker, message: String) -> LocatedError {
     LocatedError { line: at.line(), column: at.col() + 1, message }
 }
@@ -281,18 +291,25 @@ impl Node {
         let mut map = BTreeMap::new();
         for (key, value) in self.entries()? {
             if map.insert(key.text()?, value).is_some() {
-                return Err(key.error(format!("the key {:?} appears twice", key.text()?)));
+                return Err(key.error(format!("the key {:?} appears twice", shown_key(key.text()?))));
             }
         }
         Ok(map)
     }
 
+    /// Like [`shown_key`], for an unknown key. One without a value may be the rest of a value with a comma, as in `{password: a,b}`.
+    pub fn shown_as_key_of(&self, value: &Node) -> Result<String, LocatedError> {
+        let key = self.text()?;
+        Ok(if value.is_null() { "…".to_owned() } else { shown_key(key) })
+    }
+
     /// Checks that it is a mapping with no other keys, and with each at most once.
     pub fn allow_keys(&self, allowed: &[&str]) -> Result<(), LocatedError> {
         self.by_name()?;
-        for (key, _) in self.entries()? {
+        for (key, value) in self.entries()? {
             if !allowed.contains(&key.text()?) {
-                return Err(key.error(format!("unknown key {:?}; allowed: {}", key.text()?, allowed.join(", "))));
+                let name = key.shown_as_key_of(value)?;
+                return Err(key.error(format!("unknown key {name:?}; allowed: {}", allowed.join(", "))));
             }
         }
         Ok(())

@@ -30,6 +30,10 @@ impl BackendUrl {
         if address.is_empty() || address.starts_with(':') {
             return Err("the backend URL must have a host: redis://HOST:PORT");
         }
+        // The address is logged, so it must not include a query, or a password that has lost its `@`.
+        if !service::secret::is_host_and_port(address) {
+            return Err("the backend URL must have a port of digits, and no query: redis://HOST:PORT");
+        }
         let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
         let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();
         let address = if has_port { address.to_owned() } else { format!("{address}:6379") };

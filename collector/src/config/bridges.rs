@@ -103,6 +103,7 @@ pub(super) fn is_name(name: &str) -> bool {
 
 pub(super) fn is_address(url: &str) -> bool {
     let Ok(uri) = url.parse::<Uri>() else { return false };
-    let has_user = uri.authority().is_some_and(|authority| authority.as_str().contains('@'));
-    matches!(uri.scheme_str(), Some("http" | "https")) && uri.host().is_some() && !has_user && uri.query().is_none()
+    // `Uri` also takes `user:password` for a host and a port.
+    let has_host = uri.authority().is_some_and(|authority| service::secret::is_host_and_port(authority.as_str()));
+    matches!(uri.scheme_str(), Some("http" | "https")) && has_host && uri.query().is_none()
 }

@@ -1,3 +1,5 @@
+mod secrets;
+
 use super::*;
 use service::config::{ValidationErrors, default_yaml, parse};
 
@@ -124,7 +126,7 @@ fn halves_of_pairs_are_refused() {
         "security:\n  client_certificates: [{ subject: 'cn:x', scopes: [ingest], tenants: [Shop] }]\n",
         &[
             "outrigger.yaml:2:3: security.client_certificates: client certificates are not requested",
-            "outrigger.yaml:2:27: security.client_certificates[0].subject: \"cn:x\" is not a valid subject; allowed: dns:NAME",
+            "outrigger.yaml:2:27: security.client_certificates[0].subject: \"cn:…\" is not a valid subject; allowed: dns:NAME",
             "outrigger.yaml:2:72: security.client_certificates[0].tenants[0]: \"Shop\" is not a valid tenant name",
         ],
     );

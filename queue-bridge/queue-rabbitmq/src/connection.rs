@@ -45,7 +45,9 @@ impl Endpoints {
         // A lone slash means the virtual host with an empty name, which hardly any broker has.
         let path = path.strip_prefix('/').filter(|rest| rest.is_empty() || rest.starts_with('?')).unwrap_or(path);
         let node = |host: &str| {
-            let mut node: AMQPUri = format!("{scheme}://{user}{host}{path}").parse()?;
+            // The parser's errors quote the URL or pieces of it.
+            let parsed = format!("{scheme}://{user}{host}{path}").parse();
+            let mut node: AMQPUri = parsed.map_err(|_| "the scheme, host, port or query of the URL is not valid")?;
             node.query.heartbeat.get_or_insert(HEARTBEAT_SECONDS);
             if host.is_empty() { Err("the URL has no host".to_owned()) } else { Ok(node) }
         };

@@ -22,9 +22,8 @@ use crate::config::{self, Check, Config, ValidationError, ValidationErrors};
 use crate::limits::{TOKEN_HASHES_MAX, TOKENS_MAX};
 use crate::reload::Reload;
 use crate::scope::{Scope, Scopes};
-use crate::secret::Secret;
+use crate::secret::{Secret, TOKEN_PREFIX};
 
-const PREFIX: &str = "otr_";
 const HASH_PREFIX: &str = "sha256:";
 const HASH_ALLOWED: &str = "sha256: and 64 hex digits in quotes, as `outrigger token new` prints it";
 const HASHES_ALLOWED: &str =
@@ -228,8 +227,7 @@ fn with_one_heading(text: String) -> String {
     if content.eq(["tokens:"]) { "tokens: []".to_owned() } else { joined }
 }
 
-/// Adds the form of an entry to an error, and hides a token that was written in place of its hash: errors go to
-/// consoles and to the log.
+/// Adds the form of an entry to an error.
 fn reword_for_tokens(error: &mut ValidationError) {
     match error.key.rsplit_once('.').map_or(error.key.as_str(), |(_, last)| last) {
         "hashes" => HASHES_ALLOWED.clone_into(&mut error.allowed),
@@ -238,16 +236,6 @@ fn reword_for_tokens(error: &mut ValidationError) {
         "" if error.place.is_some() => FILE_ALLOWED.clone_into(&mut error.allowed),
         _ => {}
     }
-    error.message = without_tokens(&error.message);
-    error.key = without_tokens(&error.key);
-}
-
-/// Cuts each token in a text off after its prefix.
-fn without_tokens(text: &str) -> String {
-    let is_of_token = |next: char| next.is_ascii_alphanumeric() || matches!(next, '-' | '_');
-    let mut pieces = text.split(PREFIX);
-    let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |out, piece| format!("{out}{PREFIX}...{}", piece.trim_start_matches(is_of_token)))
 }
 
 /// Refuses a file that every user of the machine may write: each of them could give themselves a token.
@@ -294,7 +282,7 @@ pub(crate) fn is_same(left: &Digest, right: &Digest) -> bool {
 pub(crate) fn random_token() -> Secret<String> {
     let mut bits = [0u8; 32];
     fill_random(&mut bits);
-    Secret::new(format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(bits)))
+    Secret::new(format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(bits)))
 }
 
 /// The properties of a new token.

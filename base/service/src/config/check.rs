@@ -115,13 +115,8 @@ impl<'a> Walker<'a> {
         let schema = resolved.schema;
         match &node.content {
             Content::Broken => None,
-            Content::Scalar { text, is_plain } => {
-                let is_null = *is_plain && matches!(text.as_str(), "" | "~" | "null");
-                if is_null {
-                    return self.nothing(node, schema, key, resolved.is_nullable);
-                }
-                self.scalar(node.at, text, *is_plain, schema, key)
-            }
+            Content::Scalar { .. } if node.is_null() => self.nothing(node, schema, key, resolved.is_nullable),
+            Content::Scalar { text, is_plain } => self.scalar(node.at, text, *is_plain, schema, key),
             Content::List(nodes) => self.list(node.at, nodes, schema, key),
             Content::Map(entries) => self.map(node.at, entries, schema, key),
         }
@@ -142,7 +137,13 @@ impl<'a> Walker<'a> {
     fn scalar(&mut self, at: Location, text: &str, is_plain: bool, schema: &Value, key: &str) -> Option<Value> {
         match scalar_value(text, is_plain, schema) {
             Ok(value) => Some(value),
-            Err(message) => {
+            Err(mut message) => {
+                // The parsers of formats quote pieces of a text, such as its unit, which hiding the whole would miss.
+                if let Some(shown) = self.errors.shown_for(text)
+                    && schema["format"].is_string()
+                {
+                    message = format!("{shown:?} is not valid");
+                }
                 self.errors.note(at, key, message, describe(schema));
                 None
             }
@@ -185,8 +186,8 @@ impl<'a> Walker<'a> {
         }
         let mut values = Map::new();
         for entry in entries {
-            let path = join(key, &entry.key);
-            self.places.insert(path.clone(), entry.key_at);
+            self.places.insert(join(key, &entry.key), entry.key_at);
+            let path = join(key, &shown_key(entry, schema));
             let Some(known) = self.entry_schema(entry, schema, &path) else { continue };
             if let Some(value) = self.value(&entry.value, known, &path) {
                 values.insert(entry.key.clone(), value);
@@ -230,6 +231,14 @@ impl<'a> Walker<'a> {
     }
 }
 
+/// The key of an entry as errors show it. An unknown one without a value may be the rest of a value with a comma, as in
+/// `{ password: a,b }`.
+fn shown_key(entry: &Entry, schema: &Value) -> String {
+    let shown = yaml::shown_key(&entry.key);
+    let names = schema["properties"].as_object().into_iter().flatten().map(|(name, _)| name.as_str());
+    if entry.value.is_null() && nearest(&entry.key, names).is_none() { "…".to_owned() } else { shown }
+}
+
 /// A scalar as JSON, or what is wrong with it.
 fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, String> {
     if let Some(words) = words(schema) {
@@ -242,10 +251,13 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
     if has_type(schema, "string") {
         return string_value(text, schema);
     }
-    if has_type(schema, "array") || has_type(schema, "object") {
-        // `password:secret` without a blank is a text, and was meant to be a key.
-        let text = text.split_once(':').map_or(text.to_owned(), |(key, _)| format!("{key}:…"));
-        return Err(format!("{text:?} is not a {}", if has_type(schema, "array") { "list" } else { "mapping" }));
+    // These do not quote the text. It may be a whole file of secrets, or `password:secret` that was meant to be a key.
+    if has_type(schema, "array") {
+        return Err("a single value is not a list".to_owned());
+    }
+    if has_type(schema, "object") {
+        let advice = if text.contains(':') { " (a colon needs a space after it)" } else { "" };
+        return Err(format!("a single value is not a mapping{advice}"));
     }
     if !is_plain {
         return Err(format!("{text:?} is quoted, so it is a string"));

@@ -28,18 +28,26 @@ pub(crate) fn substitute(text: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     Ok(out)
 }
 
-/// The text without the defaults of its variables.
-pub(crate) fn without_defaults(text: &str) -> String {
-    let mut parts = text.split(":-");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |out, part| out + ":-…" + part.find('}').and_then(|at| part.get(at..)).unwrap_or_default())
+/// The variables of a text, without their defaults and without the text around them.
+pub(crate) fn variables_in(text: &str) -> String {
+    let mut shown = String::new();
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once("${env:") {
+        let (inside, after) = after.split_once('}').unwrap_or((after, ""));
+        let name = inside.split(':').next().unwrap_or_default();
+        let gap = if before.is_empty() { "" } else { "…" };
+        shown.push_str(&format!("{gap}${{env:{name}}}"));
+        rest = after;
+    }
+    if rest.is_empty() { shown } else { shown + "…" }
 }
 
 const ALLOWED: &str = "${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${";
 
+/// No error quotes `inside`: it may be a default, or a piece of a password that contains `${`.
 fn value_of(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     let Some(expression) = inside.strip_prefix("env:") else {
-        return Err((format!("unknown source in `${{{inside}}}`"), ALLOWED.to_owned()));
+        return Err(("`${` must be followed by `env:`".to_owned(), ALLOWED.to_owned()));
     };
     let (name, default) = match expression.split_once(":-") {
         Some((name, default)) => (name, Some(default)),
@@ -47,7 +55,7 @@ fn value_of(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     };
     let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') && !name.is_empty();
     if !is_name {
-        return Err((format!("{name:?} is not a valid variable name"), ALLOWED.to_owned()));
+        return Err(("the name of a variable must consist of letters, digits and _".to_owned(), ALLOWED.to_owned()));
     }
     match (env(name), default) {
         (Some(value), None) => Ok(value),

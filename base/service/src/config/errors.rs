@@ -1,11 +1,13 @@
 //! All errors of a file, in file order.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use basics::ErrorClass;
 
 use crate::escape::escaped;
-use crate::limits::{CONFIG_ERRORS_MAX, HIDDEN_TEXTS_MAX};
+use crate::limits::CONFIG_ERRORS_MAX;
 use crate::secret::shown_within;
 
 /// A location in a text, counted from 1 in characters.
@@ -30,20 +32,20 @@ pub struct ValidationError {
     pub allowed: String,
 }
 
-/// Every error of a file. None of them repeats a secret: addresses are cut, and values of variables are shown as the file
-/// writes them.
+/// Every error of a file. None of them repeats a secret: addresses and values that may hold one are cut, and variables are
+/// shown by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ValidationErrors {
     file: String,
     listed: Vec<ValidationError>,
     unlisted: usize,
-    /// Texts that no message may repeat, and what is shown instead.
-    hidden: Vec<(String, String)>,
+    /// Texts that no message may repeat, and what is shown instead. The size of the file limits them.
+    hidden: BTreeMap<String, String>,
 }
 
 impl ValidationErrors {
     pub(crate) fn new(file: &str) -> ValidationErrors {
-        ValidationErrors { file: file.to_owned(), listed: Vec::new(), unlisted: 0, hidden: Vec::new() }
+        ValidationErrors { file: file.to_owned(), listed: Vec::new(), unlisted: 0, hidden: BTreeMap::new() }
     }
 
     pub(crate) fn of_file(file: &str, message: impl Into<String>, allowed: impl Into<String>) -> ValidationErrors {
@@ -68,15 +70,22 @@ impl ValidationErrors {
 
     /// Replaces `secret` with another text in all later messages.
     pub(crate) fn hide(&mut self, secret: &str, shown: &str) {
-        let is_new = secret != shown && !self.hidden.iter().any(|(hidden, _)| hidden == secret);
-        if is_new && self.hidden.len() < HIDDEN_TEXTS_MAX {
-            self.hidden.push((secret.to_owned(), shown.to_owned()));
+        if secret != shown {
+            self.hidden.insert(secret.to_owned(), shown.to_owned());
         }
+    }
+
+    /// What messages show instead of a hidden text.
+    pub(crate) fn shown_for(&self, text: &str) -> Option<&str> {
+        self.hidden.get(text).map(String::as_str)
     }
 
     fn without_secrets(&self, message: &str) -> String {
         let mut message = message.to_owned();
-        for (secret, shown) in &self.hidden {
+        // Replacing a secret within a longer one would leave the rest of that one.
+        let mut hidden = Vec::from_iter(&self.hidden);
+        hidden.sort_by_key(|(secret, _)| Reverse(secret.len()));
+        for (secret, shown) in hidden {
             // Messages quote values, and quoting escapes some characters.
             message = message.replace(&format!("{secret:?}"), &format!("{shown:?}")).replace(secret, shown);
         }

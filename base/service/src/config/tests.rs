@@ -213,7 +213,7 @@ fn twelve_planted_errors_are_reported_all_at_once() {
          [::1]:4317\n\
          11:3: wal.budget: the budget holds no two segments (with wal.segment_size on line 10); allowed: at \
          least 2 * wal.segment_size\n\
-         12:16: allowed_hosts: \"collector\" is not a list; allowed: a list\n\
+         12:16: allowed_hosts: a single value is not a list; allowed: a list\n\
          13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a \
          default: ${env:PASSWORD:-...}\n\
          15:1: memory: duplicate key, first defined on line 14; allowed: unique keys\n\
@@ -272,7 +272,7 @@ fn no_error_repeats_a_secret() {
     }
     check(
         "memory: ${env:SECRET}\n",
-        "1:9: memory: \"${env:SECRET}\" is not a size: expected a number with a unit, such as 64MiB; allowed: a size such as 4GiB, or a percentage of the machine's memory such as 50%",
+        "1:9: memory: \"${env:SECRET}\" is not valid; allowed: a size such as 4GiB, or a percentage of the machine's memory such as 50%",
     );
 }
 
@@ -280,7 +280,7 @@ fn no_error_repeats_a_secret() {
 fn wrong_substitutions_are_explained() {
     check(
         "data_dir: ${file:x}\n",
-        "1:11: data_dir: unknown source in `${file:x}`; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
+        "1:11: data_dir: `${` must be followed by `env:`; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
     );
     check(
         "data_dir: ${env:x\n",
@@ -288,7 +288,7 @@ fn wrong_substitutions_are_explained() {
     );
     check(
         "data_dir: ${env:}\n",
-        "1:11: data_dir: \"\" is not a valid variable name; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
+        "1:11: data_dir: the name of a variable must consist of letters, digits and _; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
     );
 }
 
@@ -296,7 +296,7 @@ fn wrong_substitutions_are_explained() {
 fn values_of_the_wrong_shape_are_explained() {
     check(
         "http: 5\n",
-        "1:7: http: \"5\" is not a mapping; allowed: a mapping with the keys compress, connections_max, idle, listen",
+        "1:7: http: a single value is not a mapping; allowed: a mapping with the keys compress, connections_max, idle, listen",
     );
     check("data_dir: [a]\n", "1:11: data_dir: a list is not allowed here; allowed: a non-empty string");
     check("data_dir: {a: b}\n", "1:11: data_dir: a mapping is not allowed here; allowed: a non-empty string");

@@ -3,15 +3,20 @@
 //! Only the YAML that a configuration needs is supported: one document of mappings, lists and scalars. Anchors, aliases
 //! and tags are refused, because they let a file say one thing and mean another.
 
-use std::borrow::Cow;
+use std::path::Path;
 
 use yaml::{Settings, YamlError};
 
-use super::environment::{substitute, without_defaults};
+use super::environment::{substitute, variables_in};
 use super::errors::{Location, ValidationErrors};
 use super::{Lookup, schema};
 use crate::limits::{CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
-use crate::secret::shown;
+use crate::secret::{shown_file, shown_value};
+
+/// How the keys end that name the file of a secret. People write the secret itself there by mistake.
+const SECRET_FILE_KEYS: [&str; 5] = ["token_file", "password_file", "secret_file", "key_file", "url_file"];
+/// A shorter value is not a secret, and hiding it would garble other words of a message.
+const SECRET_BYTES_MIN: usize = 4;
 
 /// A value and its location.
 #[derive(Debug)]
@@ -31,6 +36,13 @@ pub(crate) enum Content {
     Map(Vec<Entry>),
     /// An error that is already noted.
     Broken,
+}
+
+impl Node {
+    /// True for a scalar that YAML reads as no value.
+    pub(crate) fn is_null(&self) -> bool {
+        matches!(&self.content, Content::Scalar { text, is_plain: true } if matches!(text.as_str(), "" | "~" | "null"))
+    }
 }
 
 #[derive(Debug)]
@@ -105,7 +117,7 @@ impl TreeReader<'_> {
     fn scalar(&mut self, text: &str, at: Location, key: &str) -> Option<String> {
         match substitute(text, self.env) {
             Ok(value) => {
-                self.hide_secrets(text, &value);
+                self.hide_secrets(key, text, &value);
                 Some(value)
             }
             Err((message, allowed)) => {
@@ -115,13 +127,25 @@ impl TreeReader<'_> {
         }
     }
 
-    /// Makes messages show variables instead of their values, and only the host of an address.
-    fn hide_secrets(&mut self, written: &str, value: &str) {
-        // A wrong port or size should be visible, and a value this short is not a secret.
-        let is_plain = value.len() < 4 || value.bytes().all(|byte| byte.is_ascii_digit());
-        if written != value && !is_plain {
-            self.errors.hide(value, &shown(&without_defaults(written)));
-        } else if let Cow::Owned(shown) = shown(value) {
+    /// Makes messages show variables instead of their values, and of other values only what cannot be a secret.
+    fn hide_secrets(&mut self, key: &str, written: &str, value: &str) {
+        // A wrong port or size should be visible.
+        let is_port_or_size = value.parse::<u32>().is_ok() && !key.ends_with("_file");
+        if value.len() < SECRET_BYTES_MIN || is_port_or_size {
+            return;
+        }
+        let shown = if written != value {
+            variables_in(written)
+        } else if SECRET_FILE_KEYS.iter().any(|end| key.ends_with(end)) {
+            shown_file(Path::new(value))
+        } else if key.contains(".patterns[") || key.contains(".except.values[") {
+            // A masking rule may spell out the secret that it is about.
+            "…".to_owned()
+        } else {
+            shown_value(value).into_owned()
+        };
+        // Errors about the content of a file name it, and its path may have spaces.
+        if shown != value && (written != value || !Path::new(value).exists()) {
             self.errors.hide(value, &shown);
         }
     }
@@ -138,7 +162,11 @@ impl TreeReader<'_> {
                     String::new()
                 }
             };
-            let path = schema::join(key, &name);
+            let shown = yaml::shown_key(&name);
+            if name.len() >= SECRET_BYTES_MIN {
+                self.errors.hide(&name, &shown);
+            }
+            let path = schema::join(key, &shown);
             let value = self.node(value, &path);
             let first = entries.iter().find(|entry| entry.key == name);
             if let Some(first) = first {

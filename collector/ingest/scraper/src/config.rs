@@ -14,6 +14,7 @@ use crate::limits::{FILE_BYTES_MAX, FILE_DEPTH_MAX, INTERVAL_MIN, PAGE_BYTES_MAX
 use crate::relabel::Rule;
 use basics::quantity;
 use regex::Regex;
+use service::secret::shown_value;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -163,8 +164,10 @@ impl Jobs {
         for node in nodes.inspect_err(|error| errors.push(shown(path, error))).unwrap_or_default() {
             match job(node, global, folder_of(path)) {
                 Ok(job) if self.jobs.iter().any(|other| other.settings.name == job.settings.name) => {
-                    errors
-                        .push(shown(path, &node.error(format!("there is another job named {:?}", job.settings.name))));
+                    errors.push(shown(
+                        path,
+                        &node.error(format!("there is another job named {:?}", shown_value(&job.settings.name))),
+                    ));
                 }
                 Ok(job) => self.jobs.push(job),
                 Err(error) => errors.push(shown(path, &error)),
@@ -222,7 +225,7 @@ fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, Located
     // Rules may turn anything into an address, as they do for the blackbox exporter.
     let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
     if let Some(address) = addresses.find(|address| address.contains('/')) {
-        let address = without_password(address);
+        let address = shown_value(address);
         return Err(
             node.error(format!("the target {address:?} must be HOST:PORT; set scheme and metrics_path for the rest"))
         );
@@ -236,11 +239,12 @@ pub(crate) fn without_password(address: &str) -> String {
 }
 
 fn check_keys(job: &Node) -> Result<(), LocatedError> {
-    for (key, _) in job.entries()? {
+    for (key, value) in job.entries()? {
         let name = key.text()?;
         if [&OWN[..], &INHERITED, &WITHOUT_EFFECT, &http::KEYS].iter().any(|keys| keys.contains(&name)) {
             continue;
         }
+        let name = key.shown_as_key_of(value)?;
         return Err(key.error(match name.ends_with("_sd_configs") {
             true => format!(
                 "{name} is not supported; use static_configs or file_sd_configs, or let a Prometheus agent discover these \
@@ -311,7 +315,9 @@ fn group(node: &Node) -> Result<Group, LocatedError> {
 /// Reads an interval or a timeout.
 pub(crate) fn duration_of(text: &str) -> Result<Duration, String> {
     let duration = quantity::parse_strict_duration(text).ok().filter(|duration| *duration >= INTERVAL_MIN);
-    duration.ok_or_else(|| format!("{text:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m"))
+    duration.ok_or_else(|| {
+        format!("{:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m", shown_value(text))
+    })
 }
 
 /// In Prometheus, `MB` is 1,048,576 bytes too.

@@ -75,7 +75,9 @@ impl Rule {
         let name = text("action", "replace")?.to_ascii_lowercase();
         let Some((_, action, needs_target)) = ACTIONS.into_iter().find(|(known, ..)| *known == name) else {
             let known = ACTIONS.map(|(name, ..)| name).join(", ");
-            return Err(node.error(format!("unknown action {name:?}; allowed: {known}")));
+            return Err(
+                node.error(format!("unknown action {:?}; allowed: {known}", service::secret::shown_value(&name)))
+            );
         };
         let target = text("target_label", "")?.to_owned();
         if needs_target && target.is_empty() {

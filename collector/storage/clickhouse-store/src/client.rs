@@ -206,7 +206,10 @@ impl Client {
         let code = head.headers.get("x-clickhouse-exception-code").and_then(|code| code.to_str().ok()?.parse().ok());
         match code {
             None if head.status.is_success() && head.headers.contains_key("x-clickhouse-summary") => Ok(body),
-            None => Err(ClickHouseError::OtherServer { url: self.settings.url.clone(), status: head.status.as_u16() }),
+            None => Err(ClickHouseError::OtherServer {
+                url: service::secret::shown(&self.settings.url).into_owned(),
+                status: head.status.as_u16(),
+            }),
             Some(code) => {
                 let text = self
                     .read(body, Vec::new(), ERROR_BYTES_MAX as u64)
@@ -249,6 +252,9 @@ impl Client {
     }
 
     fn unreachable(&self, source: impl std::error::Error + Send + Sync + 'static) -> ClickHouseError {
-        ClickHouseError::Unreachable { url: self.settings.url.clone(), source: Box::new(source) }
+        ClickHouseError::Unreachable {
+            url: service::secret::shown(&self.settings.url).into_owned(),
+            source: Box::new(source),
+        }
     }
 }

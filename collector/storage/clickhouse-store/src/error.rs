@@ -8,7 +8,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum ClickHouseError {
     /// The password file cannot be read.
-    #[error("cannot read collector.clickhouse.password_file {}", path.display())]
+    #[error("cannot read collector.clickhouse.password_file {}", service::secret::shown_file(path))]
     PasswordFile {
         /// The file.
         path: PathBuf,

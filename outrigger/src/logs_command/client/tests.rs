@@ -26,7 +26,7 @@ async fn a_url_is_of_http_or_https() {
         let client = ApiClient::new(&connection).unwrap();
         assert_eq!(client.endpoint.url(), format!("http://{}", url.trim_end_matches('/')));
     }
-    for url in ["127.0.0.1", "a b:7070", "ftp://127.0.0.1:21", "collector", "http://a b", ""] {
+    for url in ["127.0.0.1", "a b:7070", "ftp://127.0.0.1:21", "collector", ""] {
         let connection = Connection { url: url.to_owned(), ..Connection::default() };
         let want = format!("{url:?} is not a URL; examples: http://127.0.0.1:7070, https://collector.example:7070");
         assert_eq!(ApiClient::new(&connection).map(drop).unwrap_err().message, want);

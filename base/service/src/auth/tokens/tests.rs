@@ -242,7 +242,7 @@ fn hashes_that_are_none_are_reported_with_what_they_look_like() {
         check(&entry(hashes), &format!("{place}: {message}; allowed: {one}"));
     }
     check(&entry("[]"), &format!("3:13: tokens[0].hashes: the list is too short; allowed: {list}"));
-    check(&entry("sha256:12"), &format!("3:13: tokens[0].hashes: \"sha256:…\" is not a list; allowed: {list}"));
+    check(&entry("sha256:12"), &format!("3:13: tokens[0].hashes: a single value is not a list; allowed: {list}"));
     let file = "a YAML file that lists the entries from `outrigger token new` under tokens:";
     check(&entry("[\"sha256:12]"), &format!("3:14: invalid YAML: unclosed quote; allowed: {file}"));
 }
@@ -263,7 +263,8 @@ fn a_token_in_the_place_of_something_else_is_refused_and_not_repeated() {
         let file = File::new(&text);
         let errors = TokenFile::open(&file.path()).unwrap_err().to_string();
         assert!(!errors.contains(&secret[..8]), "a log line is no place for a token: {errors}");
-        assert!(errors.contains("otr_...") || errors.contains("invalid token hash"), "{errors}");
+        let reasons = ["otr_...", "invalid token hash", "a single value is not", "\"…\" is not"];
+        assert!(reasons.iter().any(|reason| errors.contains(reason)), "{errors}");
     }
-    assert_eq!(without_tokens("otr_a-b_C9\" and otr_x, otr"), "otr_...\" and otr_..., otr");
+    assert_eq!(crate::secret::shown_within("otr_a-b_C9\" and otr_x, otr"), "otr_...\" and otr_..., otr");
 }

@@ -2,6 +2,7 @@
 
 use super::{flag, texts};
 use http::HeaderName;
+use service::secret::shown_file;
 use service::tls::{ClientTlsFiles, IdentityFiles};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -52,7 +53,7 @@ impl Credential {
             Credential::Text(text) => Ok(text.clone()),
             Credential::File(path) => match service::Secret::read(path) {
                 Ok(secret) => Ok(secret.expose().clone()),
-                Err(error) => Err(format!("cannot read {}: {error}", path.display())),
+                Err(error) => Err(format!("cannot read {}: {error}", shown_file(path))),
             },
         }
     }
@@ -105,8 +106,8 @@ fn headers(job: &Node, folder: &Path) -> Result<Vec<(HeaderName, Credential)>, L
     let mut headers = Vec::new();
     for (name, node) in job.map_of("http_headers")? {
         node.allow_keys(&["values", "secrets", "files"])?;
-        let name =
-            HeaderName::try_from(name).map_err(|_| node.error(format!("{name:?} is not the name of a header")))?;
+        let name = HeaderName::try_from(name)
+            .map_err(|_| node.error(format!("{:?} is not the name of a header", yaml::shown_key(name))))?;
         let given =
             texts(node.list_of("values")?)?.into_iter().chain(texts(node.list_of("secrets")?)?).map(Credential::Text);
         let files = texts(node.list_of("files")?)?.into_iter().map(|file| Credential::File(folder.join(file)));
@@ -118,6 +119,14 @@ fn headers(job: &Node, folder: &Path) -> Result<Vec<(HeaderName, Credential)>, L
 fn tls(node: &Node, folder: &Path) -> Result<TlsSettings, LocatedError> {
     node.allow_keys(&["ca_file", "cert_file", "key_file", "insecure_skip_verify"])?;
     let path = |key: &str| node.get(key).map(|file| Ok(folder.join(file.text()?))).transpose();
+    // The error of a missing file would show a key that was written in place of its path.
+    for key in ["ca_file", "cert_file", "key_file"] {
+        if let Some(file) = node.get(key)
+            && let Err(error) = std::fs::metadata(folder.join(file.text()?))
+        {
+            return Err(file.error(format!("cannot read {}: {error}", shown_file(Path::new(file.text()?)))));
+        }
+    }
     let identity = match (path("cert_file")?, path("key_file")?) {
         (Some(certificate), Some(key)) => Some(IdentityFiles { certificate, key }),
         (None, None) => None,
