@@ -16,9 +16,10 @@ use service::{Access, Refusal, ResponseBody, Scope, full};
 /// The gRPC health check that load balancers and sidecars call.
 const GRPC_HEALTH: &str = "/grpc.health.v1.Health/Check";
 
-/// Names the OTLP ports in a message that exporters print. These are the default ports; the web UI shows the configured
+/// Says where OTLP goes, in a message that exporters print. These are the default ports; the web UI shows the configured
 /// ones.
-const OTLP_IS_ELSEWHERE: &str = "this port does not accept OTLP; send it to port 4317 (gRPC) or 4318 (HTTP)";
+const OTLP_IS_ELSEWHERE: &str = "this port accepts OTLP only over HTTP, at /v1/logs, /v1/traces and /v1/metrics, so a proxy \
+    must remove its own path; the ports for OTLP alone are 4317 (gRPC) and 4318 (HTTP)";
 
 /// Access rules of the OTLP listeners, which only accept telemetry.
 pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
@@ -52,7 +53,7 @@ pub(crate) fn routes_with_names() -> impl Iterator<Item = &'static str> {
 pub(crate) fn refuse_and_note(receiver: &Receiver, refusal: &Refusal, request: &Parts) -> Response<ResponseBody> {
     let path = request.uri.path();
     // A mark is refused like any other request to the API.
-    if receivers::is_sending_path(path) && !path.starts_with("/api/v1/") {
+    if receivers::is_sending_path(path) && (is_otlp(request) || !path.starts_with("/api/v1/")) {
         return receiver.refuse(refusal, request);
     }
     if matches!(refusal, Refusal::Closed) && request.method == Method::POST && is_otlp(request) {
@@ -118,7 +119,7 @@ pub(crate) fn error_page(status: StatusCode, class: ErrorClass, message: &str) -
     response
 }
 
-/// True for a request from an OTLP exporter that was pointed at the API's port.
+/// True for a request from an OTLP exporter, whatever path precedes its own.
 fn is_otlp(request: &Parts) -> bool {
     let path = request.uri.path();
     is_grpc(request)

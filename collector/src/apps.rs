@@ -57,7 +57,7 @@ pub(crate) struct WebApp {
     pub(crate) forward: ForwardApi,
     pub(crate) targets: Targets,
     pub(crate) sign_in: SignIn,
-    /// Handles the protocols whose senders use the address of the API.
+    /// Handles telemetry over HTTP, so that senders need no second address.
     pub(crate) receiver: Receiver,
     pub(crate) endpoints: Endpoints,
     pub(crate) health: Health,

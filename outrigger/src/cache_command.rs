@@ -150,11 +150,7 @@ fn describe_for_cache(arg: clap::Arg) -> clap::Arg {
 }
 
 fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
-    let mut resolved = connection.resolve();
-    // OUTRIGGER_URL names a collector.
-    let from_environment = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-    resolved.url = connection.url.clone().or(from_environment).unwrap_or_else(|| URL_DEFAULT.to_owned());
-    CacheClient::new(&resolved)
+    CacheClient::new(&connection.resolve_for_bridge(URL_VARIABLE, URL_DEFAULT))
 }
 
 fn stats_text(Stats { usage, commands, refused }: &Stats) -> String {

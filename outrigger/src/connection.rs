@@ -7,13 +7,14 @@ use crate::config::OutriggerConfig;
 use crate::failure::Failure;
 use service::tls::{ClientTlsFiles, IdentityFiles, TlsError};
 use std::ffi::OsString;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 /// The default URL of a collector's HTTP API.
 pub(crate) const URL_DEFAULT: &str = "http://127.0.0.1:7070";
 
 const URL_VARIABLE: &str = "OUTRIGGER_URL";
+const OTLP_VARIABLE: &str = "OUTRIGGER_OTLP_URL";
 const TOKEN_VARIABLE: &str = "OUTRIGGER_TOKEN_FILE";
 const TENANT_VARIABLE: &str = "OUTRIGGER_TENANT";
 const ENVIRONMENT_VARIABLE: &str = "OUTRIGGER_ENVIRONMENT";
@@ -48,6 +49,14 @@ pub(crate) struct ConnectionArgs {
     pub(crate) key_file: Option<PathBuf>,
 }
 
+/// The option of the commands that send telemetry.
+#[derive(Debug, Clone, clap::Args)]
+pub(crate) struct OtlpArgs {
+    /// URL of a separate OTLP/HTTP endpoint to send to [default: the URL of the collector]
+    #[arg(long, value_name = "URL", env = OTLP_VARIABLE, hide_env_values = true)]
+    otlp: Option<String>,
+}
+
 /// The address of a collector, and the credentials for it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Connection {
@@ -76,6 +85,44 @@ impl ConnectionArgs {
             Some(url) if !is_named => Connection { url, ..connection },
             Some(_) | None => connection,
         }
+    }
+
+    /// Like [`ConnectionArgs::resolve`], for a bridge, whose URL has a variable and a default of its own.
+    pub(crate) fn resolve_for_bridge(&self, url_variable: &str, url_default: &str) -> Connection {
+        self.resolve_for_bridge_with(url_variable, url_default, |variable| std::env::var_os(variable))
+    }
+
+    fn resolve_for_bridge_with(
+        &self,
+        url_variable: &str,
+        url_default: &str,
+        environment: impl Fn(&str) -> Option<OsString>,
+    ) -> Connection {
+        let mut connection = self.resolve_with(&environment);
+        if self.url.is_some() {
+            return connection;
+        }
+        if let Some(url) = environment(url_variable).filter(|url| !url.is_empty()) {
+            connection.url = url.to_string_lossy().into_owned();
+            return connection;
+        }
+        // The token in the environment is meant for the collector there, and not for whatever listens on this machine.
+        if !connection.is_plain_loopback() {
+            connection.token_file.clone_from(&self.token_file);
+        }
+        connection.url = url_default.to_owned();
+        connection
+    }
+
+    /// The connection to a separate OTLP endpoint; `None` if telemetry goes to the collector's own URL.
+    pub(crate) fn resolve_otlp(&self, otlp: &OtlpArgs) -> Option<Connection> {
+        let url = otlp.otlp.clone()?;
+        let is_from_environment = std::env::var(OTLP_VARIABLE).is_ok_and(|value| value == url);
+        if url.is_empty() || is_from_environment && self.url.is_some() {
+            return None;
+        }
+        // The API may use TLS where this address does not.
+        Some(Connection { url, typed_for_tls: None, ..self.resolve() })
     }
 
     fn resolve_with(&self, environment: impl Fn(&str) -> Option<OsString>) -> Connection {
@@ -108,6 +155,14 @@ impl Connection {
         let port = url.rsplit_once(':').map_or("", |(_, port)| port);
         let is_address = !url.contains("//") && port.parse::<u16>().is_ok();
         if is_address { format!("http://{url}") } else { url.to_owned() }
+    }
+
+    /// True for an `http://` URL of this machine.
+    fn is_plain_loopback(&self) -> bool {
+        let Ok(url) = self.whole_url().parse::<http::Uri>() else { return false };
+        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+        let is_loopback = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+        is_loopback && url.scheme_str() == Some("http")
     }
 
     /// The TLS configuration from the given files.

@@ -8,17 +8,14 @@ mod sender;
 mod shop;
 mod tour;
 
-pub(crate) use sender::{OTLP_RECEIVER, pause_after};
+pub(crate) use sender::{NO_OTLP_HERE, otlp_endpoint, pause_after};
 
-use crate::connection::{Connection, ConnectionArgs};
+use crate::connection::{ConnectionArgs, OtlpArgs};
 use crate::failure::Failure;
 use crate::logs_command::note;
 use crate::start::Signals;
-use crate::traces_command::get;
-use api_types::endpoints::EndpointUrls;
 use basics::Timestamp;
 use sender::{Counts, Path, Sender};
-use serde::Deserialize;
 use shop::incident::{HOUR, Incident, Incidents, MINUTE};
 use shop::{Emitted, Shop};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -36,9 +33,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// until Ctrl-C.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DemoArgs {
-    /// URL of the OTLP/HTTP endpoint [default: discovered from the collector]
-    #[arg(long, value_name = "URL", env = "OUTRIGGER_OTLP_URL")]
-    otlp: Option<String>,
+    #[command(flatten)]
+    otlp: OtlpArgs,
     /// Incident to simulate; can be repeated [default: the first three]
     #[arg(long = "incident", value_name = "NAME")]
     incidents: Vec<Incident>,
@@ -71,11 +67,7 @@ fn whole_minutes(text: &str) -> Result<i64, &'static str> {
 /// `outrigger demo`
 pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
-    let otlp = match args.otlp {
-        Some(otlp) => otlp,
-        None => otlp_of(&connection).await?,
-    };
-    let sender = Sender::new(&Connection { url: otlp, ..connection.clone() })?;
+    let sender = Sender(otlp_endpoint(&args.connection, &args.otlp).await?);
     let opened = Timestamp(now()?.0.saturating_sub(HOUR));
     let incidents = if args.calm { Incidents::NONE } else { Incidents::of(&args.incidents) };
     let mut live = Live {
@@ -110,14 +102,6 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     }
     note(&live.account());
     Ok(())
-}
-
-/// Asks the server at `--url` for its OTLP address, so that nothing is sent to a different server.
-pub(crate) async fn otlp_of(connection: &Connection) -> Result<String, Failure> {
-    let endpoints = get(connection, "/ui/endpoints.json", &[], "").await?;
-    let no_address =
-        || Failure::usage(format!("cannot discover the OTLP endpoint of {}; pass it with --otlp", connection.url));
-    EndpointUrls::deserialize(endpoints).map(|urls| urls.otlp_http).map_err(|_| no_address())
 }
 
 fn now() -> Result<Timestamp, Failure> {

@@ -1,6 +1,7 @@
 //! A running service as a command reaches it: its URL, the credential, and the advice for each way that a request can fail.
 //!
-//! Every command that is a client goes through here, so all of them check URLs and tokens alike.
+//! Every command that is a client goes through here, so all of them check URLs and tokens alike. A request goes only to the URL
+//! that the user gave: no redirect is followed, and no address is taken from a response.
 //!
 //! Start at [`Endpoint::send`].
 
@@ -16,7 +17,7 @@ use serde_json::Value;
 use service::api_error::ErrorBody;
 use service::escape::escaped;
 use service::http_client::{HttpClient, HttpClientError, Incoming};
-use service::secret::shown;
+use service::secret::{is_host_and_port, shown, shown_file};
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -66,8 +67,9 @@ impl Endpoint {
         let parsed: Uri = url.parse().map_err(|_| no_url())?;
         let host = parsed.authority().ok_or_else(no_url)?.to_string();
         // Credentials in the URL would never be sent, but would appear in messages.
-        if host.contains('@') {
-            let message = "the URL must not contain a user name or password; pass a token with --token-file";
+        if !is_host_and_port(&host) || url.contains(['?', '#']) {
+            let message =
+                "the URL must not contain a user name or password, or a query; pass a token with --token-file";
             return Err(Failure::usage(message.to_owned()));
         }
         let tls = match parsed.scheme_str() {
@@ -122,7 +124,11 @@ impl Endpoint {
         let request = request.body(Full::new(body));
         let request = request.map_err(|error| Failure::usage(format!("cannot build the request: {error}")))?;
         let response = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.request(request)).await;
-        response.map_err(|_| self.late())?.map_err(|error| self.unreachable(&error))
+        let response = response.map_err(|_| self.late())?.map_err(|error| self.unreachable(&error))?;
+        match response.headers().get(header::LOCATION) {
+            Some(location) if response.status().is_redirection() => Err(self.redirected(location)),
+            Some(_) | None => Ok(response),
+        }
     }
 
     /// Reads a response whole. An empty body is `null`.
@@ -187,6 +193,18 @@ impl Endpoint {
         }
     }
 
+    fn redirected(&self, location: &HeaderValue) -> Failure {
+        // The query of a login page may hold a secret.
+        let location = location.to_str().unwrap_or_default().split('?').next().unwrap_or_default();
+        Failure::usage(format!(
+            "{} redirects to {}\n  redirects are not followed; if that is the {}, pass its URL with {}",
+            self.host,
+            escaped(&shown(location)),
+            self.kind.name,
+            self.kind.url_option
+        ))
+    }
+
     fn late(&self) -> Failure {
         Failure::unavailable(format!("no response from {} within {RESPONSE_TIMEOUT:?}", self.host))
     }
@@ -233,7 +251,7 @@ fn is_broken_off(cause: &(dyn Error + 'static)) -> bool {
 
 fn read_token(path: &Path, kind: &ServiceKind) -> Result<Token, Failure> {
     let text = std::fs::read_to_string(path)
-        .map_err(|error| Failure::usage(format!("cannot read the token file {}: {error}", path.display())))?;
+        .map_err(|error| Failure::usage(format!("cannot read the token file {}: {error}", shown_file(path))))?;
     let text = text.trim();
     // Most often it is the server's own file, which holds hashes.
     if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_graphic()) {

@@ -239,17 +239,15 @@ pub(crate) struct RetakeArgs {
 
 impl QueueConnectionArgs {
     fn client(&self) -> Result<QueueClient, Failure> {
-        let from_environment = std::env::var(URL_VARIABLE).ok().filter(|url| !url.is_empty());
-        let url = self.url.clone().or(from_environment).unwrap_or_else(|| URL_DEFAULT.to_owned());
         let args = ConnectionArgs {
-            url: Some(url),
+            url: self.url.clone(),
             token_file: self.token_file.clone(),
             ca_file: self.ca_file.clone(),
             certificate_file: self.certificate_file.clone(),
             key_file: self.key_file.clone(),
             ..ConnectionArgs::default()
         };
-        QueueClient::new(&args.resolve())
+        QueueClient::new(&args.resolve_for_bridge(URL_VARIABLE, URL_DEFAULT))
     }
 }
 

@@ -13,7 +13,7 @@ mod rotation;
 mod summary;
 mod upload;
 
-use crate::connection::{Connection, ConnectionArgs};
+use crate::connection::{ConnectionArgs, OtlpArgs};
 use crate::failure::Failure;
 use crate::start::Signals;
 use collector::client::Zone;
@@ -54,9 +54,8 @@ pub(crate) struct SendArgs {
     /// Directory for the positions of followed files [default: $XDG_STATE_HOME/outrigger/send]
     #[arg(long, value_name = "DIR", requires = "follow")]
     state_dir: Option<PathBuf>,
-    /// URL of the OTLP/HTTP endpoint [default: discovered from the collector]
-    #[arg(long, value_name = "URL", env = "OUTRIGGER_OTLP_URL")]
-    otlp: Option<String>,
+    #[command(flatten)]
+    otlp: OtlpArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -83,15 +82,9 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
     if !is_following {
         sources.iter().try_for_each(Source::check_readable)?;
     }
-    let connection = args.connection.resolve();
-    let otlp = match args.otlp {
-        Some(otlp) => otlp,
-        None => crate::demo_command::otlp_of(&connection).await?,
-    };
-    let uploader = Uploader::new(
-        &Connection { url: otlp, ..connection.clone() },
-        is_following || sources.iter().any(Source::is_pipe),
-    )?;
+    let endpoint = crate::demo_command::otlp_endpoint(&args.connection, &args.otlp).await?;
+    let tenant = args.connection.resolve().tenant;
+    let uploader = Uploader::new(endpoint, tenant.as_deref(), is_following || sources.iter().any(Source::is_pipe));
     let progress = progress_bar(sources.iter().map(Source::bytes).sum::<Option<u64>>().filter(|_| !is_following));
     let mut position_files = Vec::new();
     if is_following {

@@ -247,7 +247,9 @@ fn following_loses_nothing_when_either_side_is_killed() {
     let plan = ProcessPlan { otlp_http: reserve_address().ok(), ..ProcessPlan::in_dir(dir.path()) };
     let (process, mut writer) =
         (OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap(), Writer { dir: dir.path(), count: 0 });
-    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    // Only this port stays the same after the restart.
+    let arguments = format!("-f app.log --otlp http://{}", process.otlp_http);
+    let sender = Sender::start(&process, dir.path(), &arguments);
     writer.write();
     writer.check(&process);
     process.kill().unwrap();
@@ -260,7 +262,7 @@ fn following_loses_nothing_when_either_side_is_killed() {
     drop(sender);
 
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
-    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    let sender = Sender::start(&process, dir.path(), &arguments);
     eventually("all lines are stored", || {
         let records = search_all(process.web, "line").unwrap().records;
         records.iter().map(|record| record["body"].to_string()).collect::<std::collections::BTreeSet<_>>().len()

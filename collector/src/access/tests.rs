@@ -75,12 +75,19 @@ fn a_refusal_reads_like_every_other_error_of_the_api() {
 }
 
 #[test]
-fn otlp_sent_to_the_port_of_the_api_hears_of_the_ports_for_it() {
+fn otlp_over_http_needs_the_same_scope_on_the_port_of_the_api() {
+    for path in ["/v1/logs", "/v1/traces", "/v1/metrics", "/otlp/v1/logs", "/api/v1/otlp/v1/metrics"] {
+        assert_eq!(web(&Method::POST, path), otlp(&Method::POST, path), "{path}");
+    }
+}
+
+#[test]
+fn grpc_and_otlp_below_another_path_hear_where_to_go() {
     let refuse = |path: &str, content_type: &str| {
         let request = Request::post(path).header(CONTENT_TYPE, content_type).body(()).unwrap();
         refuse_on_web(&Refusal::Closed, &request.into_parts().0)
     };
-    for path in ["/v1/logs", "/v1/traces", "/v1/metrics", "/otlp/v1/logs"] {
+    for path in ["/outrigger/v1/logs", "/ui-proxy/v1/traces", "/v1/metrics/v1/metrics"] {
         let response = refuse(path, "application/json");
         assert_eq!(response.status(), 404);
         let message = json_of(response)["error"]["message"].to_string();

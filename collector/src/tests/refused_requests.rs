@@ -79,15 +79,15 @@ async fn telemetry_that_went_to_the_port_of_the_api_is_listed() {
     let refuse = |request: http::request::Builder| {
         collector.refuse_on_web(&service::Refusal::Closed, &request.body(()).unwrap().into_parts().0);
     };
-    refuse(Request::post("/v1/traces").header("content-type", JSON).header("user-agent", "my-sdk"));
+    refuse(Request::post("/tools/v1/traces").header("content-type", JSON).header("user-agent", "my-sdk"));
     refuse(Request::post(EXPORT).header("content-type", "application/grpc"));
     refuse(Request::post("/api/v1/nothing").header("content-type", JSON));
-    refuse(Request::get("/v1/traces"));
+    refuse(Request::get("/tools/v1/traces"));
     let mut lines = lines(&collector).await;
     lines.sort_by_key(|line| line["protocol"].to_string());
     let told: Vec<[&str; 3]> =
         lines.iter().map(|line| ["protocol", "path", "reason"].map(|key| line[key].as_str().unwrap())).collect();
-    assert_eq!(told, [["grpc", EXPORT, "wrong_port"], ["http", "/v1/traces", "wrong_port"]]);
+    assert_eq!(told, [["grpc", EXPORT, "wrong_port"], ["http", "/tools/v1/traces", "wrong_port"]]);
     assert_eq!(lines[1]["agent"], "my-sdk");
     assert!(lines.iter().all(|line| line["remedy"].as_str().unwrap().contains("4318")), "{lines:#?}");
 }

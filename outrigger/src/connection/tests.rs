@@ -56,3 +56,24 @@ fn the_url_of_a_configuration_is_where_this_machine_reaches_its_listener() {
     (config.collector.http.listen, config.tls.certificate_file) = ("10.0.0.1:1".parse().unwrap(), Some("a.pem".into()));
     assert_eq!(url_of(&config).unwrap(), "https://10.0.0.1:1");
 }
+
+#[test]
+fn the_token_of_a_remote_collector_is_not_sent_to_the_default_address_of_a_bridge() {
+    for (collector, bridge, has_token) in [
+        ("https://outrigger.example", "", false),
+        ("http://10.0.0.7:7070", "", false),
+        ("https://outrigger.example", "https://queue.example", true),
+        ("localhost:7070", "", true),
+        ("", "", true),
+    ] {
+        let environment = |variable: &str| match variable {
+            URL_VARIABLE => Some(collector.into()),
+            TOKEN_VARIABLE => Some("shop.token".into()),
+            "BRIDGE" => Some(bridge.into()),
+            _ => None,
+        };
+        let connection =
+            ConnectionArgs::default().resolve_for_bridge_with("BRIDGE", "http://127.0.0.1:7072", environment);
+        assert_eq!(connection.token_file.is_some(), has_token, "{collector} and {bridge}");
+    }
+}

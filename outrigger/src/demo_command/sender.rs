@@ -1,7 +1,7 @@
 //! Sends OTLP over HTTP as an exporter should: it retries refused requests when the server says, and counts rejected
 //! records.
 
-use crate::connection::Connection;
+use crate::connection::{ConnectionArgs, OtlpArgs, URL_DEFAULT};
 use crate::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
 use bytes::Bytes;
@@ -10,13 +10,17 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-pub(crate) const OTLP_RECEIVER: ServiceKind = ServiceKind {
+const OTLP_RECEIVER: ServiceKind = ServiceKind {
     name: "collector",
     url_option: "--otlp",
     url_examples: super::OTLP_DEFAULT,
     scopes: "ingest,query",
     response_bytes_max: 1024 * 1024,
 };
+const COLLECTOR: ServiceKind = ServiceKind { url_option: "--url", url_examples: URL_DEFAULT, ..OTLP_RECEIVER };
+/// The advice after a 404.
+pub(crate) const NO_OTLP_HERE: &str =
+    "\n  this URL does not accept OTLP over HTTP; check its path, or name the OTLP endpoint with --otlp";
 /// How long one request is retried before it counts as refused.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The default pause before a retry, and the longest one.
@@ -33,7 +37,7 @@ pub(super) struct Counts {
 }
 
 /// A client for one OTLP address.
-pub(super) struct Sender(Endpoint);
+pub(super) struct Sender(pub(super) Endpoint);
 
 /// Which signal a request carries.
 #[derive(Debug, Clone, Copy)]
@@ -62,13 +66,18 @@ impl Path {
     }
 }
 
-impl Sender {
-    /// `connection` is the one for queries, with its URL replaced by the OTLP address.
-    pub(super) fn new(connection: &Connection) -> Result<Sender, Failure> {
-        // The API may use TLS where the OTLP address does not.
-        Endpoint::new(&OTLP_RECEIVER, &Connection { typed_for_tls: None, ..connection.clone() }).map(Sender)
+/// Where a command sends its telemetry: to the collector's URL, unless the user has named another.
+pub(crate) async fn otlp_endpoint(connection: &ConnectionArgs, otlp: &OtlpArgs) -> Result<Endpoint, Failure> {
+    if let Some(separate) = connection.resolve_otlp(otlp) {
+        return Endpoint::new(&OTLP_RECEIVER, &separate);
     }
+    let endpoint = Endpoint::new(&COLLECTOR, &connection.resolve())?;
+    // Uploads are retried for minutes, so a wrong address is reported here. Any response will do.
+    endpoint.send(endpoint.request("GET", "/healthz"), Bytes::new()).await?;
+    Ok(endpoint)
+}
 
+impl Sender {
     /// Sends a request that holds `count` spans, records or samples.
     pub(super) async fn send(&self, path: Path, body: &Value, count: usize) -> Result<Counts, Failure> {
         let count = count as u64;
@@ -92,8 +101,7 @@ impl Sender {
                     sleep(pause).await;
                 }
                 _ => {
-                    let advice = format!("\n  --otlp must be the OTLP/HTTP endpoint, usually {}", super::OTLP_DEFAULT);
-                    let advice = if status == StatusCode::NOT_FOUND { &advice } else { "" };
+                    let advice = if status == StatusCode::NOT_FOUND { NO_OTLP_HERE } else { "" };
                     return Err(self.0.refusal(status, &self.0.json(response).await.unwrap_or_default(), advice));
                 }
             }

@@ -1,7 +1,6 @@
 //! Sends a batch over OTLP until the collector has acknowledged it.
 
-use crate::connection::Connection;
-use crate::demo_command::{OTLP_RECEIVER, pause_after};
+use crate::demo_command::{NO_OTLP_HERE, pause_after};
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
 use bytes::Bytes;
@@ -30,11 +29,9 @@ pub(super) struct Uploaded {
 }
 
 impl Uploader {
-    /// `connection` has the URL for OTLP.
-    pub(super) fn new(connection: &Connection, never_gives_up: bool) -> Result<Uploader, Failure> {
-        let endpoint = Endpoint::new(&OTLP_RECEIVER, &Connection { typed_for_tls: None, ..connection.clone() })?;
-        let destination = format!("{} {}", endpoint.url(), connection.tenant.as_deref().unwrap_or(""));
-        Ok(Uploader { endpoint, destination, never_gives_up })
+    pub(super) fn new(endpoint: Endpoint, tenant: Option<&str>, never_gives_up: bool) -> Uploader {
+        let destination = format!("{} {}", collector_name(endpoint.url()), tenant.unwrap_or(""));
+        Uploader { endpoint, destination, never_gives_up }
     }
 
     /// The URL and the tenant.
@@ -80,9 +77,9 @@ impl Uploader {
         }
         let message = Status::from_protobuf(&body).map(|status| json!({ "message": status.message }));
         let advice = match status {
-            StatusCode::NOT_FOUND => "\n  --otlp must be the OTLP/HTTP endpoint, usually on port 4318",
+            StatusCode::NOT_FOUND => NO_OTLP_HERE,
             StatusCode::PAYLOAD_TOO_LARGE => {
-                "\n  `outrigger send` needs a collector.otlp.request_size of at least 4MiB"
+                "\n  `outrigger send` needs a collector.otlp.request_size of at least 4MiB, and a proxy must allow as much"
             }
             _ => "",
         };
@@ -90,5 +87,14 @@ impl Uploader {
             self.endpoint.refusal(status, &serde_json::from_slice(&body).or(message).unwrap_or_default(), advice);
         let is_temporary = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT);
         Err(if is_temporary { Failure::unavailable(failure.message) } else { failure })
+    }
+}
+
+/// Names a collector in the saved positions. The usual ports of one host are one collector, so files are not sent again when the
+/// user changes from one port to the other.
+fn collector_name(url: &str) -> String {
+    match url.strip_suffix(":7070") {
+        Some(host) => format!("{}:4318", host.replace("://localhost", "://127.0.0.1")),
+        None => url.to_owned(),
     }
 }

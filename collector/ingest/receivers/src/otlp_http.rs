@@ -44,6 +44,10 @@ fn target_of(path: &str) -> Option<Target> {
     }
 }
 
+pub(crate) fn is_path(path: &str) -> bool {
+    target_of(path).is_some()
+}
+
 /// Which status a class of error gets. Retry-After goes with every retryable class and with no other.
 fn status_of(class: ErrorClass) -> StatusCode {
     match class {

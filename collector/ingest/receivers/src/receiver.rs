@@ -99,6 +99,7 @@ impl Receiver {
 /// True for the paths that accept telemetry on the port of the API too, because that is the address that their senders have.
 pub fn is_sending_path(path: &str) -> bool {
     [marks::PATH, remote_write::PATH].contains(&path)
+        || otlp_http::is_path(path)
         || loki_push::is_path(path)
         || zipkin::is_path(path)
         || elasticsearch::has_prefix(path)

@@ -42,6 +42,7 @@ async fn point_24_no_page_of_another_origin_is_let_in() {
         call(otlp_http, "OPTIONS", "/v1/logs", &query, "").await,
         call(otlp_http, "POST", "/v1/logs", &[("content-type", JSON), STRANGER], ONE_RECORD).await,
         call(otlp_http, "POST", "/v1/logs", &[("content-type", "text/plain"), STRANGER], ONE_RECORD).await,
+        call(web, "POST", "/v1/logs", &[("content-type", JSON), STRANGER], ONE_RECORD).await,
         call(web, "OPTIONS", "/api/v1/logs/search", &query, "").await,
         call(web, "GET", "/api/v1/logs/search", &[STRANGER], "").await,
         call(web, "GET", "/api/v1/logs/search", &[("sec-fetch-site", "cross-site")], "").await,
@@ -61,7 +62,7 @@ async fn a_page_of_a_listed_origin_may_call_and_read_the_response() {
     let Addresses { otlp_http, web, .. } = collector.addresses();
     let query =
         [LISTED, ("access-control-request-method", "POST"), ("access-control-request-headers", "authorization")];
-    for (port, path) in [(otlp_http, "/v1/logs"), (web, "/api/v1/logs/search")] {
+    for (port, path) in [(otlp_http, "/v1/logs"), (web, "/v1/logs"), (web, "/api/v1/logs/search")] {
         let permission = call(port, "OPTIONS", path, &query, "").await;
         assert_eq!(permission.status, 204, "{}", permission.text());
         assert_eq!(permission.header("access-control-allow-origin"), Some(LISTED.1));

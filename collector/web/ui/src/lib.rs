@@ -18,7 +18,7 @@ pub use endpoints::Endpoints;
 
 use files::File;
 use http::header::{
-    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, HOST, IF_NONE_MATCH, LOCATION, VARY,
+    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, LOCATION, VARY,
 };
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
@@ -46,8 +46,7 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
         return Some(plain(StatusCode::METHOD_NOT_ALLOWED, "method not allowed; use GET\n"));
     }
     if name == "endpoints.json" {
-        let host = request.headers.get(HOST).and_then(|host| host.to_str().ok());
-        return Some(json(&serde_json::json!(endpoints.shown(host))));
+        return Some(json(&serde_json::json!(endpoints.shown_to(&request.headers))));
     }
     Some(match files::find(name) {
         Some(file) => send(file, &request.headers),

@@ -27,6 +27,20 @@ async fn text(response: Response<ResponseBody>) -> String {
 }
 
 #[tokio::test]
+async fn behind_a_proxy_senders_are_pointed_at_the_proxy() {
+    for (host, prefix, want) in [
+        ("tools.example", "/outrigger/", "https://tools.example/outrigger"),
+        ("tools.example:8443", "", "https://tools.example:8443"),
+        ("tools.example", "/$(reboot)", "https://tools.example"),
+    ] {
+        let headers = [("host", host), ("x-forwarded-proto", "https"), ("x-forwarded-prefix", prefix)];
+        let urls = text(ask("/ui/endpoints.json", &headers).unwrap()).await;
+        let urls: serde_json::Value = serde_json::from_str(&urls).unwrap();
+        assert_eq!([&urls["otlp_http"], &urls["web"]], [want; 2]);
+    }
+}
+
+#[tokio::test]
 async fn every_address_of_the_page_is_the_page() {
     let page = text(ask("/ui/", &[]).unwrap()).await;
     assert!(page.contains("\"./index.js") && !page.contains("<script>"), "{page}");

@@ -33,6 +33,8 @@ export async function startNginx(port: number, collector: string, tlsDir?: strin
           proxy_pass ${collector}/;
           proxy_set_header Host $http_host;
           proxy_set_header X-Forwarded-Proto $scheme;
+          proxy_set_header X-Forwarded-Prefix ${PREFIX};
+          client_max_body_size 64m;
         }
       }
     }`,
