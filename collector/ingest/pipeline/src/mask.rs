@@ -11,7 +11,7 @@
 use crate::admission::{Format, Ingest};
 use crate::entry::LeftOut;
 use crate::error::IngestError;
-use crate::ledger::{AccountView, RuleCounts};
+use crate::ledger::{AccountView, Protocol, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
 use basics::{Reservation, TenantId, TenantName, Timestamp};
 use bytes::Bytes;
@@ -170,6 +170,7 @@ impl TenantRules<'_> {
     pub(crate) fn apply(
         &self,
         request: ValidatedRequest,
+        protocol: Protocol,
         received_at: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<(ValidatedRequest, Applied), IngestError> {
@@ -177,6 +178,8 @@ impl TenantRules<'_> {
         let mut ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let dropped = self.find_dropped(&message, &validation, received_at, &mut ordinals, reservation)?;
         let (format, form) = match format {
+            Format::Protobuf if protocol == Protocol::Loki => (format, RequestForm::Loki),
+            Format::Protobuf if protocol == Protocol::Zipkin => (format, RequestForm::Zipkin),
             Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
             Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
         };
