@@ -18,6 +18,7 @@ pub(crate) mod operators;
 pub(crate) mod select;
 pub(crate) mod sets;
 pub(crate) mod slices;
+pub(crate) mod target_info;
 pub(crate) mod unique;
 
 use crate::notes::Notes;

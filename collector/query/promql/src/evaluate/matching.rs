@@ -2,11 +2,13 @@
 //!
 //! One side has at most one element for the labels that are compared (`on`, `ignoring`): the one side. The other one may have many, if
 //! `group_left` or `group_right` says so. All of that holds for each step by itself, so two series of the one side may take turns.
+//! The exception is `target_info` on the one side, of which each element gets that of its own resource (`target_info.rs`).
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::meter::{Borrowed, Meter, Size};
 use crate::evaluate::operators::{of_any, of_floats, work_of};
+use crate::evaluate::target_info::{self, Candidate, is_target_info};
 use crate::notes::remarks::Remarks;
 use crate::plan::{Binary, BinaryOperator, Many, Matching};
 use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, keep, size_of_labels, with_labels, without_name};
@@ -20,6 +22,8 @@ use std::sync::Arc;
 struct Group {
     many: Vec<usize>,
     one: Vec<usize>,
+    /// The one side describes several resources at the same step.
+    has_resources: bool,
 }
 
 /// A row of each side, or a number in place of one of them.
@@ -28,6 +32,8 @@ struct Pair {
     many: Option<usize>,
     one: Option<usize>,
     labels: LabelSet,
+    /// In a group with several resources, whether the pair applies at each step. Otherwise empty.
+    steps: Vec<bool>,
 }
 
 /// The memory of a pair and its entries in lists, without its labels.
@@ -62,7 +68,8 @@ pub(crate) fn join(
     let meter = &evaluator.meter;
     let mut held = meter.borrow(Size::default())?;
     let groups = groups(meter, &mut held, matching, &many, &one)?;
-    let join = Join { meter, binary, grid, many, one, groups, fill_many, fill_one };
+    let mut join = Join { meter, binary, grid, many, one, groups, fill_many, fill_one };
+    join.find_resources()?;
     join.check_one_side()?;
     let pairs = join.pairs(&mut held)?;
     join.check_results(&pairs)?;
@@ -117,6 +124,57 @@ fn is_there(rows: &[Row], index: usize, step: usize) -> bool {
 }
 
 impl Join<'_> {
+    /// Marks the groups that have the `target_info` of several resources.
+    fn find_resources(&mut self) -> Result<(), PromqlError> {
+        let is_filled = self.fill_many.is_some() || self.fill_one.is_some();
+        if is_filled || self.binary.matching.many == Many::Neither || !self.one.iter().all(is_target_info) {
+            return Ok(());
+        }
+        for group in self.groups.iter_mut().filter(|group| group.one.len() > 1) {
+            self.meter.worked(group.one.len() * self.grid.count)?;
+            let count_at = |step| group.one.iter().filter(|&&index| is_there(&self.one, index, step)).count();
+            group.has_resources = (0..self.grid.count).any(|step| count_at(step) > 1);
+        }
+        Ok(())
+    }
+
+    /// Pairs a row of the many side with the `target_info` of its own resource, which may change from step to step.
+    fn pairs_by_resource(&self, group: usize, many: usize) -> Result<Vec<Pair>, PromqlError> {
+        let infos = self.groups[group].one.iter().map(|&index| (index, &self.one[index]));
+        let candidates = target_info::candidates(self.meter, &self.many[many].labels, infos)?;
+        let mut pairs: Vec<Pair> = Vec::new();
+        for step in (0..self.grid.count).filter(|&step| is_there(&self.many, many, step)) {
+            self.meter.worked(1 + candidates.len() + pairs.len())?;
+            let Some(one) = self.choose(target_info::best_matches(&candidates, step))? else { continue };
+            let index = pairs.iter().position(|pair| pair.one == Some(one)).unwrap_or(pairs.len());
+            if index == pairs.len() {
+                pairs.push(Pair { steps: vec![false; self.grid.count], ..self.pair(group, Some(many), Some(one)) });
+            }
+            pairs[index].steps[step] = true;
+        }
+        Ok(pairs)
+    }
+
+    /// One of the info series that match equally well. It is an error if the result would depend on which.
+    fn choose(&self, mut best: Vec<Candidate<'_>>) -> Result<Option<usize>, PromqlError> {
+        if let Some(whole) = target_info::enclosing(&best) {
+            return Ok(Some(whole.index));
+        }
+        let included = &self.binary.matching.included;
+        let is_useful =
+            |candidate: &Candidate<'_>| included.iter().any(|name| candidate.row.labels.value(name).is_some());
+        if best.iter().any(is_useful) {
+            best.retain(is_useful);
+        }
+        let Some((first, others)) = best.split_first() else { return Ok(None) };
+        for other in others {
+            if included.iter().any(|name| first.row.labels.get(name) != other.row.labels.get(name)) {
+                return Err(self.duplicate(first.index, other.index));
+            }
+        }
+        Ok(Some(first.index))
+    }
+
     /// Two elements of the one side for the same labels are an error, even if nothing on the other side matches them.
     /// They are tolerated only where the other side has no element at all.
     fn check_one_side(&self) -> Result<(), PromqlError> {
@@ -125,7 +183,7 @@ impl Join<'_> {
         }
         let is_filled = self.fill_many.is_some() || self.fill_one.is_some();
         let others = Evaluator::filled_steps(&self.many, self.grid);
-        for group in self.groups.iter().filter(|group| group.one.len() > 1) {
+        for group in self.groups.iter().filter(|group| group.one.len() > 1 && !group.has_resources) {
             for step in (0..self.grid.count).filter(|&step| is_filled || others[step]) {
                 self.meter.worked(group.one.len())?;
                 let mut there = group.one.iter().filter(|&&index| is_there(&self.one, index, step));
@@ -155,7 +213,7 @@ impl Join<'_> {
     fn pairs(&self, held: &mut Borrowed<'_>) -> Result<Vec<Pair>, PromqlError> {
         let mut pairs = Vec::new();
         let mut add = |pair: Pair| {
-            let size = size_of_labels(&pair.labels) + PAIR_BYTES;
+            let size = size_of_labels(&pair.labels) + pair.steps.len() + PAIR_BYTES;
             self.meter.worked(size / 8)?;
             held.grow(Size::of_bytes(size))?;
             pairs.push(pair);
@@ -166,6 +224,10 @@ impl Join<'_> {
             members.many.iter().for_each(|&index| group_of[index] = group);
         }
         for (many, &group) in group_of.iter().enumerate() {
+            if self.groups[group].has_resources {
+                self.pairs_by_resource(group, many)?.into_iter().try_for_each(&mut add)?;
+                continue;
+            }
             for &one in &self.groups[group].one {
                 add(self.pair(group, Some(many), Some(one)))?;
             }
@@ -192,7 +254,7 @@ impl Join<'_> {
                 (compared(one), one.labels.clone())
             }
         };
-        Pair { group, many, one, labels: self.result_labels(&many_labels, &one_labels) }
+        Pair { group, many, one, labels: self.result_labels(&many_labels, &one_labels), steps: Vec::new() }
     }
 
     fn result_labels(&self, many: &LabelSet, one: &LabelSet) -> LabelSet {
@@ -211,6 +273,9 @@ impl Join<'_> {
 
     /// Whether both sides of a pair are there at a step, if need be by filling in.
     fn meets(&self, pair: &Pair, step: usize) -> bool {
+        if let Some(applies) = pair.steps.get(step) {
+            return *applies;
+        }
         let group = &self.groups[pair.group];
         let has_many = match pair.many {
             Some(many) => is_there(&self.many, many, step),
@@ -249,10 +314,10 @@ impl Join<'_> {
         let many = (pair.many.map(|index| &self.many[index]), self.fill_many.unwrap_or(GAP));
         let one = (pair.one.map(|index| &self.one[index]), self.fill_one.unwrap_or(GAP));
         let sides = if is_left_many { [many, one] } else { [one, many] };
-        let is_filled = pair.many.is_none() || pair.one.is_none();
+        let is_partial = pair.many.is_none() || pair.one.is_none() || !pair.steps.is_empty();
         let floats_at = |step: usize| {
             let [left, right] = sides.map(|(row, fill)| row.map_or(fill, |row| row.values[step]));
-            let is_missing = is_gap(left) || is_gap(right) || is_filled && !self.meets(pair, step);
+            let is_missing = is_gap(left) || is_gap(right) || is_partial && !self.meets(pair, step);
             (!is_missing).then_some((left, right))
         };
         let has_histograms = sides.iter().any(|(row, _)| row.is_some_and(|row| !row.histograms.is_empty()));

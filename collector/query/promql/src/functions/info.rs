@@ -4,6 +4,7 @@ use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::{Flow, Newest};
 use crate::evaluate::meter::Size;
+use crate::evaluate::target_info::{self, Candidate, TARGET_INFO, is_target_info};
 use crate::limits::PATTERN_BYTES_MAX;
 use crate::parse::compile_pattern;
 use crate::plan::{Kind, Moment, Node, Selector};
@@ -14,9 +15,6 @@ use std::sync::Arc;
 
 /// Which source a series belongs to.
 const SOURCE_LABELS: [&str; 2] = ["instance", "job"];
-
-/// The default info series.
-const INFO_METRIC: &str = "target_info";
 
 /// The info series of each source, grouped by name.
 type Sources<'r> = HashMap<LabelSet, Vec<Vec<&'r Row>>>;
@@ -52,7 +50,7 @@ pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) ->
 
 fn info_names(mut names: Vec<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlError> {
     if names.is_empty() {
-        let test = LabelTest::Equal(INFO_METRIC.into());
+        let test = LabelTest::Equal(TARGET_INFO.into());
         return Ok(vec![LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false }]);
     }
     if names.iter().all(|matcher| matcher.is_negated) {
@@ -111,10 +109,14 @@ fn add_labels(
     let metrics = if source.is_empty() { None } else { sources.get(&source) };
     let metrics = metrics.map_or(&[] as &[_], Vec::as_slice);
     let has_to_exist = wanted.iter().any(|matcher| !matcher.matches(""));
+    let resources = metrics.iter().find(|rows| rows.len() > 1 && is_target_info(rows[0]));
+    let resources = resources.into_iter().flatten().copied().enumerate();
+    let candidates = target_info::candidates(&evaluator.meter, &row.labels, resources)?;
     let mut places: Vec<(Vec<*const Row>, Option<usize>)> = Vec::new();
     for (step, &value) in row.values.iter().enumerate().filter(|(_, value)| !is_gap(**value)) {
         evaluator.meter.worked(1 + places.len() + metrics.iter().map(Vec::len).sum::<usize>())?;
-        let newest = metrics.iter().map(|rows| newest(rows, step)).collect::<Result<Vec<_>, _>>()?;
+        let newest =
+            metrics.iter().map(|rows| newest_of_resource(rows, &candidates, step)).collect::<Result<Vec<_>, _>>()?;
         let newest: Vec<&Row> = newest.into_iter().flatten().collect();
         let key: Vec<*const Row> = newest.iter().map(|row| std::ptr::from_ref(*row)).collect();
         let known = places.iter().find(|(known, _)| *known == key).map(|(_, place)| *place);
@@ -138,6 +140,21 @@ fn add_labels(
         }
     }
     Ok(())
+}
+
+/// Like [`newest`]. Of several `target_info` series, only those of the own resource count, which are among `candidates`.
+fn newest_of_resource<'r>(
+    rows: &[&'r Row],
+    candidates: &[Candidate<'r>],
+    step: usize,
+) -> Result<Option<&'r Row>, PromqlError> {
+    let present = rows.iter().filter(|row| !is_gap(row.values[step])).count();
+    if present < 2 || !is_target_info(rows[0]) {
+        return newest(rows, step);
+    }
+    let best = target_info::best_matches(candidates, step);
+    let best_rows: Vec<&Row> = best.iter().map(|candidate| candidate.row).collect();
+    newest(&best_rows, step).or_else(|error| target_info::enclosing(&best).map(|whole| Some(whole.row)).ok_or(error))
 }
 
 /// The info series whose last sample is the newest.
