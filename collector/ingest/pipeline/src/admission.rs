@@ -565,10 +565,18 @@ impl Ingest {
                     }
                     let received_at = pending.received_at;
                     // The request is remembered before it can be sealed, because a seal saves the remembered requests.
-                    let waiters = in_flight.end(position.0, received_at, &receipt);
+                    let known = in_flight.known(position.0, received_at, &receipt);
+                    // The store writer may still drop points of metrics, and a retry must be told of them too.
+                    let waiters = if pending.claim.is_some() {
+                        in_flight.remember(known);
+                        None
+                    } else {
+                        Some(in_flight.end(Some(known)))
+                    };
                     let log = in_flight.log.clone();
                     let on_verdict = move |verdict: Option<&SeriesVerdict>| {
                         let receipt = in_flight.amend(receipt, verdict);
+                        let waiters = waiters.unwrap_or_else(|| in_flight.end(None));
                         in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
                             done(outcome_of(&receipt, is_safe));
                             in_flight.answer(waiters, &receipt, is_safe);
@@ -659,11 +667,21 @@ struct InFlightRequest {
 }
 
 impl InFlightRequest {
-    /// Remembers the response, and returns the retries that wait for it.
-    fn end(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> Vec<Waiter> {
-        let Some(key) = self.key else { return Vec::new() };
-        let masked_key = self.masked_key.map(Box::new);
-        self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone(), masked_key }))
+    /// What its retries are answered from.
+    fn known(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> KnownRequest {
+        KnownRequest { position, received_at, receipt: receipt.clone(), masked_key: self.masked_key.map(Box::new) }
+    }
+
+    /// Remembers the response, and lets retries keep waiting.
+    fn remember(&self, known: KnownRequest) {
+        if let Some(key) = self.key {
+            self.log.retries.remember_begun(key, known);
+        }
+    }
+
+    /// Remembers the response, if one is given, and returns the retries that wait for it.
+    fn end(&self, known: Option<KnownRequest>) -> Vec<Waiter> {
+        self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, known))
     }
 
     /// Adds dropped points to the response, also for later retries.
@@ -685,7 +703,7 @@ impl InFlightRequest {
     /// Refuses the request and the retries that wait for its response.
     fn refuse(&self, done: Done, error: IngestError) {
         let reason = error.refuse_reason();
-        let waiters = self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, None));
+        let waiters = self.end(None);
         done(Err(refused(&self.ledger, (self.tenant, self.signal), self.bytes, error)));
         for Waiter { done, bytes } in waiters {
             done(Err(refused(&self.ledger, (self.tenant, self.signal), bytes, IngestError::FirstRefused(reason))));

@@ -2,7 +2,7 @@
 //! and nothing is stored twice.
 //!
 //! Always true:
-//! - a request is known here from the moment it is submitted to the write-ahead log; until the log has answered, its
+//! - a request is known here from the moment it is submitted to the write-ahead log; until it is answered, its
 //!   retries wait for that answer;
 //! - a request with a record that has no time of its own never gets here: sent twice, it means two records;
 //! - the hash of a request that was masked stays in memory, because a guess of its secrets could be checked against it. After a
@@ -154,14 +154,19 @@ impl Retries {
         status
     }
 
-    /// Completes [`Retries::begin`] with the acknowledged request, or with `None` if it was refused. Returns the
-    /// waiting retries.
+    /// Completes [`Retries::begin`] with the acknowledged request, or with `None` if it was refused or is remembered already.
+    /// Returns the waiting retries.
     pub(crate) fn end(&self, key: RequestKey, known: Option<KnownRequest>) -> Vec<Waiter> {
         let mut state = self.lock();
         if let Some(known) = known {
             state.remember(key, known);
         }
         state.begun.remove(&key).unwrap_or_default()
+    }
+
+    /// Remembers an acknowledged request whose response may still change. Its retries keep waiting until [`Retries::end`].
+    pub(crate) fn remember_begun(&self, key: RequestKey, known: KnownRequest) {
+        self.lock().remember(key, known);
     }
 
     /// Replaces the response to a request that is remembered.

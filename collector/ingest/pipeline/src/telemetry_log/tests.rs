@@ -6,7 +6,7 @@ use crate::{
     Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, LogReader, Receipt, Signal, StoreWriter,
     Telemetry, TelemetryLog, TenantDirectory, seal_metrics,
 };
-use basics::{Disk, KIB, MIB, MemoryBudget};
+use basics::{Disk, KIB, MIB, MemoryBudget, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use live_series::{LiveSeries, LiveSeriesSettings};
@@ -17,6 +17,7 @@ use serde_json::json;
 use std::error::Error;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
+use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 use wal::{Position, Step, WalSettings, WalWriter};
 
@@ -438,5 +439,103 @@ fn after_a_power_cut_at_any_call_every_acknowledged_request_of_every_signal_is_t
             [0, 1].map(|place| wanted[place].to_string()),
             "call {call}"
         );
+    }
+}
+
+#[test]
+fn a_retry_that_comes_before_the_verdict_is_told_of_the_dropped_points() {
+    let mut pipeline = Pipeline::new(64 * MIB);
+    let settings = LiveSeriesSettings { series_max: 0, ..LiveSeriesSettings::default() };
+    let fleet = Arc::new(LiveSeries::new(settings, MemoryBudget::new(64 * MIB), 7));
+    let ingest = pipeline.ingest(Metrics).sibling(Metrics, pipeline.ingest(Metrics).retention().clone());
+    let ingest = Arc::new(ingest.limited_by(fleet.clone(), pipeline.history.clone()));
+    pipeline.ingests[2] = ingest.clone();
+    pipeline.store_writer =
+        StoreWriter::new(pipeline.log.clone()).with_metrics(ingest, fleet, pipeline.history.clone());
+
+    // One copy comes at each stage: before the sync, before the store writer, before the verdict's sync, and after it.
+    let mut responses = vec![pipeline.send(Metrics, 1), pipeline.send(Metrics, 1)];
+    while pipeline.wal_writer.step() == Step::Worked {}
+    responses.push(pipeline.send(Metrics, 1));
+    pipeline.work();
+    responses.push(pipeline.send(Metrics, 1));
+    pipeline.work();
+    responses.push(pipeline.send(Metrics, 1));
+    let rejected: Vec<u32> = responses.iter().map(|response| response.try_recv().unwrap().unwrap().rejected).collect();
+    assert_eq!(rejected, [1; 5]);
+}
+
+impl Pipeline {
+    fn record_totals(&self, now: Timestamp) {
+        self.fleet.record_own(now, |tenant, write| self.history.write(tenant, |sink| write(sink)));
+    }
+
+    /// The total of log records that a query finds at a time.
+    fn log_total_at(&self, time: Timestamp) -> f64 {
+        let test = LabelTest::Equal("log_records_total".into());
+        let matchers = vec![LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false }];
+        let last_ms = time.0 / 1_000_000;
+        let selection = SeriesSelection { matchers, first_ms: last_ms - 300_000, last_ms };
+        let snapshot = self.history.snapshot(TENANT);
+        let found = snapshot.find(&selection, &Patient).unwrap();
+        let mut total = 0.0;
+        let mut add = |_, samples: &Samples| {
+            total += samples.values.last().unwrap_or(&0.0);
+            Ok(())
+        };
+        snapshot.read(&selection, &found, &Patient, &mut add).unwrap();
+        total
+    }
+}
+
+/// Each seed is a run of bursts and pauses, with seals of either store, and kills that are followed by a short outage.
+#[test]
+fn the_total_of_log_records_is_at_most_one_step_behind_around_kills() {
+    const STEP_S: u64 = 15;
+    for seed in 0..5u64 {
+        let random =
+            |second: u64, range: u64| xxhash_rust::xxh3::xxh3_64_with_seed(&second.to_le_bytes(), seed) % range;
+        let at = |second: u64| NOW.saturating_add(Duration::from_secs(second));
+        let disk = FaultyDisk::new(seed);
+        let mut pipeline = Pipeline::open(&disk, 64 * MIB).unwrap().counting();
+        pipeline.store_writer.replay().unwrap();
+        let mut sent_at = Vec::new();
+        // Each second in which the collector ran, with the time of its start.
+        let mut running = Vec::new();
+        let mut started = 0;
+        let mut second = 0;
+        while second < 900 {
+            second += 1;
+            pipeline.clock.set(at(second));
+            if (second - started) % STEP_S == 0 {
+                pipeline.record_totals(at(second));
+            }
+            let is_burst = random(second / 100 + 10_000, 2) == 0;
+            if is_burst && random(second, 4) == 0 {
+                pipeline.deliver(Logs, second * 1_000).unwrap();
+                sent_at.push(second);
+            }
+            running.push(second);
+            match random(second + 20_000, 300) {
+                0 => pipeline.seal(Logs).unwrap(),
+                1 => pipeline.seal(Metrics).unwrap(),
+                2 | 3 => {
+                    drop(pipeline);
+                    disk.start_again();
+                    second += 1 + random(second, 20);
+                    started = second;
+                    pipeline = Pipeline::open(&disk, 64 * MIB).unwrap().counting();
+                    pipeline.clock.set(at(second));
+                    pipeline.store_writer.replay().unwrap();
+                }
+                _ => {}
+            }
+        }
+        for second in running.into_iter().step_by(3) {
+            let sent_until = |last: u64| sent_at.iter().filter(|sent| **sent <= last).count() as f64;
+            let total = pipeline.log_total_at(at(second).saturating_add(Duration::from_millis(10)));
+            let wanted = sent_until(second.saturating_sub(STEP_S))..=sent_until(second);
+            assert!(wanted.contains(&total), "seed {seed}, second {second}: {total} is not in {wanted:?}");
+        }
     }
 }
