@@ -595,6 +595,10 @@ impl Replay<'_> {
                 self.waits_for_memory = false;
                 return Ok(());
             }
+            // Nothing else seals the metrics during a replay, so waiting would not free what they hold beyond the budget.
+            if !may_overdraw && self.spill.as_mut().is_some_and(|spill| spill.free_uncharged(&self.writer.log.queue)) {
+                continue;
+            }
             if waited.is_zero() {
                 tracing::warn!(
                     wanted_bytes = memory.bytes,

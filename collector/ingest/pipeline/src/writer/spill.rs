@@ -43,6 +43,15 @@ impl<'a> Spill<'a> {
         }
     }
 
+    /// Writes the head to disk if it holds memory beyond the budget. Returns whether that freed any.
+    pub(super) fn free_uncharged(&mut self, queue: &StoreQueue) -> bool {
+        let before = self.history.head_stats().uncharged_bytes;
+        if before > 0 {
+            self.spill(queue);
+        }
+        self.history.head_stats().uncharged_bytes < before
+    }
+
     /// Restores the limits.
     pub(super) fn finish(mut self, queue: &StoreQueue) {
         self.fleet.set_replay_budget(None);
