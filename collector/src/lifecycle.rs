@@ -22,6 +22,7 @@ use replication::Folder;
 use scraper::Scraper;
 use service::{BoxFuture, Environment, Health, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use ui::Endpoints;
 use wal::Recovery;
@@ -241,6 +242,7 @@ impl Collector {
             .map(|bucket| Storage::of_bucket(&bucket.open))
             .or(clickhouse.as_ref().map(InClickHouse::storage));
         share::connect(storage, &components, &mut workers, &environment);
+        components.book.awaits_own_metrics.store(true, Ordering::Release);
         let threads = Threads::start(&components, workers).await?;
         Ok(Prepared {
             scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &environment),

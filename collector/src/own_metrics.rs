@@ -2,6 +2,9 @@
 //!
 //! Two kinds of series are copied to other tenants. Each tenant gets those of its own queues and cache. The tenant of the rule
 //! files also gets the metrics of the whole process that those files name, so that they can alert on Outrigger itself.
+//!
+//! These samples are in no write-ahead log, so a crash loses those since the last seal, and older ones become the newest. A start
+//! therefore replaces or ends the series of the earlier run before any rule is evaluated.
 
 use alerts::RuleRegistry;
 use basics::{Clock, TenantId, TenantName, ignore_error};
@@ -9,16 +12,24 @@ use bytes::Bytes;
 use codecs::inflate::Coding;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
-use model::{LabelSet, NAME_LABEL, SeriesNumber};
+use model::{
+    LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, SeriesError, SeriesNumber, SeriesSelection,
+    SeriesSource,
+};
 use pipeline::{Format, Ingest, IngestRequest};
 use serde_json::json;
 use service::{Registry, Shutdown};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How often they are sampled: a typical Prometheus scrape interval.
 const INTERVAL: Duration = Duration::from_secs(15);
+/// The other services of the process register their metrics just after the collector has begun to serve.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+/// How long a query repeats the last sample of a series.
+const LOOKBACK_MS: i64 = 300_000;
 
 /// The registry they are read from, and the stores they are written to.
 pub(crate) struct OwnMetrics {
@@ -37,6 +48,9 @@ impl OwnMetrics {
     /// Writes them until the collector stops.
     pub(crate) async fn run(self, shutdown: Shutdown) {
         let mut places = HashMap::new();
+        tokio::time::sleep(FIRST_PAUSE).await;
+        tokio::task::block_in_place(|| self.replace_earlier_run(&mut places));
+        self.rules.awaits_own_metrics.store(false, Ordering::Release);
         loop {
             tokio::select! {
                 () = shutdown.requested() => break,
@@ -74,13 +88,69 @@ impl OwnMetrics {
         });
     }
 
-    fn write(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+    /// Ends the series that an earlier run has left within the lookback of queries, and writes those of this run.
+    pub(crate) fn replace_earlier_run(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+        // A millisecond back, so that a series that continues has its new sample after the marker.
+        let end_ms = self.clock.now().0.div_euclid(1_000_000) - 1;
+        let own = self.recent_series(TenantId::SELF, end_ms);
+        if own.is_empty() {
+            return;
+        }
+        let names: BTreeSet<&str> = own.iter().map(|labels| labels.get(NAME_LABEL)).collect();
+        let mut earlier = vec![(TenantId::SELF, own.clone())];
+        for (_, tenant) in self.ingest.tenants().all().into_iter().filter(|(_, tenant)| *tenant != TenantId::SELF) {
+            // The results of rules may have the same job and instance.
+            let mut copies = self.recent_series(tenant, end_ms);
+            copies.retain(|labels| names.contains(labels.get(NAME_LABEL)));
+            if !copies.is_empty() {
+                earlier.push((tenant, copies));
+            }
+        }
+        for (tenant, series) in &earlier {
+            self.fleet.still(|| {
+                self.history.write(*tenant, |sink| {
+                    for labels in series {
+                        if let Some(number) = sink.series(labels) {
+                            sink.append(number, end_ms, STALE);
+                        }
+                    }
+                });
+            });
+        }
+        // The rule files are not read yet, so the copies that they have named continue.
+        let copies = earlier.iter().filter(|(tenant, _)| *tenant != TenantId::SELF).flat_map(|(_, series)| series);
+        self.write_naming(copies.map(|labels| labels.get(NAME_LABEL)).collect(), places);
+    }
+
+    /// The series of this instance that a query may find at `time_ms`. A database is not asked: it gets samples within seconds.
+    fn recent_series(&self, tenant: TenantId, time_ms: i64) -> Vec<LabelSet> {
+        let equal = |name: &str, value: &str| LabelMatcher {
+            name: name.into(),
+            test: LabelTest::Equal(value.into()),
+            is_negated: false,
+        };
+        let matchers = vec![equal("job", "outrigger"), equal("instance", &self.instance)];
+        let selection = SeriesSelection { matchers, first_ms: time_ms - LOOKBACK_MS, last_ms: time_ms };
+        // A store that cannot be read fails the queries of rules too.
+        let found = self.history.own_snapshot(tenant).find(&selection, &Unlimited).unwrap_or_default();
+        let is_own = |labels: &LabelSet| {
+            ["outrigger_", "process_"].iter().any(|start| labels.get(NAME_LABEL).starts_with(start))
+        };
+        found.into_iter().map(|series| series.labels).filter(is_own).collect()
+    }
+
+    pub(crate) fn write(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
+        self.write_naming(BTreeSet::new(), places);
+    }
+
+    /// Writes a sample of each series. The tenant of the rule files also gets the metrics that are `also_named`.
+    fn write_naming(&self, also_named: BTreeSet<&str>, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
         let text = self.registry.exposition();
         let time_ms = self.clock.now().0.div_euclid(1_000_000);
         let (rules_tenant, queries) = self.rules.file_queries();
         let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
         let named: BTreeSet<&str> =
-            queries.iter().flat_map(|query| query.split(|letter| !is_in_name(letter))).collect();
+            queries.iter().flat_map(|query| query.split(|letter| !is_in_name(letter))).chain(also_named).collect();
         let mut by_tenant = BTreeMap::<&str, Vec<(&str, f64)>>::new();
         let own = TenantName::self_tenant();
         for (series, value) in text.lines().filter_map(sample) {
@@ -116,6 +186,19 @@ impl OwnMetrics {
                 });
             });
         }
+    }
+}
+
+/// The series of one process are few.
+struct Unlimited;
+
+impl QueryWatch for Unlimited {
+    fn worked(&self, _: usize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, _: isize) -> Result<(), SeriesError> {
+        Ok(())
     }
 }
 

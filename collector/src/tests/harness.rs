@@ -328,12 +328,16 @@ impl Harness {
         assert_eq!(fleet.next(), history.sealed(), "the disk of a test takes parts");
     }
 
-    /// Has the process see to it that its own metrics can be saved, and waits until they can.
-    pub(super) fn move_log_of_metrics(&self) {
+    /// What stores the process's own metrics, which are those of `registry`.
+    pub(super) fn own_metrics(&self, registry: Registry) -> OwnMetrics {
         let MetricComponents { fleet, history, ingest, .. } = self.components.metrics.clone();
         let (clock, instance) = (Arc::new(SystemClock::new()), "here".to_owned());
-        let rules = self.components.book.clone();
-        let own = OwnMetrics { registry: Registry::new(), fleet, history, ingest, rules, clock, instance };
+        OwnMetrics { registry, fleet, history, ingest, rules: self.components.book.clone(), clock, instance }
+    }
+
+    /// Has the process see to it that its own metrics can be saved, and waits until they can.
+    pub(super) fn move_log_of_metrics(&self) {
+        let own = self.own_metrics(Registry::new());
         own.move_log();
         eventually("the log of metrics has moved", || own.fleet.next() > own.history.sealed());
     }

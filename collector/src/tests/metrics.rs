@@ -143,3 +143,24 @@ async fn a_small_log_does_not_make_a_snapshot_of_each_request() {
     collector.maintenance.lock().unwrap().run_round(&service::StopFlag::default());
     assert_eq!(collector.components.metrics.history.sealed(), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_replaces_or_ends_the_own_series_of_the_earlier_run() {
+    let dead_letters = service::MetricDef::gauge("outrigger_queue_dead_letters", "", &["tenant", "topic"]);
+    let registry = |topics: &[(&str, f64)]| {
+        let registry = service::Registry::new();
+        for (topic, count) in topics {
+            registry.gauge(&dead_letters, &["default", topic]).set(*count);
+        }
+        registry
+    };
+    let collector = Harness::start();
+    collector.own_metrics(registry(&[("emptied", 7.0), ("deleted", 8.0)])).write(&mut Default::default());
+    collector.move_log_of_metrics();
+    collector.save_metrics();
+
+    let collector = Harness::open(collector.stop());
+    collector.own_metrics(registry(&[("emptied", 0.0)])).replace_earlier_run(&mut Default::default());
+    let found = super::prometheus::ask(&collector, "outrigger_queue_dead_letters").await;
+    assert_eq!((found.as_array().unwrap().len(), &found[0]["value"][1]), (1, &"0".into()), "{found}");
+}

@@ -62,6 +62,8 @@ pub struct RuleRegistry {
     pub incidents: Incidents,
     /// The address of the web UI once it is bound. Links to incidents use it unless there is an external URL.
     pub own_url: OnceLock<String>,
+    /// No rule is evaluated while this is set: the newest samples of the process's own metrics may be those of an earlier run.
+    pub awaits_own_metrics: AtomicBool,
 }
 
 impl RuleRegistry {
@@ -88,6 +90,7 @@ impl RuleRegistry {
             saved,
             incidents,
             own_url,
+            awaits_own_metrics: AtomicBool::new(false),
         }
     }
 

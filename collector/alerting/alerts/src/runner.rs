@@ -30,6 +30,7 @@ use service::StopFlag;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
@@ -243,8 +244,7 @@ impl RulesRunner {
         self.rules = self.alert_file.restore(RuleSet::decode).unwrap_or_default();
         while !stop.wait(POLL_INTERVAL) {
             let now = self.evaluator.clock.monotonic();
-            // During the replay, missing data would raise false alerts and resolve true ones.
-            let is_ready = !self.evaluator.ingest.is_replaying();
+            let is_ready = self.evaluator.is_ready();
             let has_work =
                 !self.settings.files.is_empty() || (self.rules.has_state() && !self.leadership.is_following());
             if let Some(hand_over) = self.leadership.poll(is_ready.then_some(has_work)) {
@@ -405,6 +405,11 @@ fn parse_all(texts: &[FileText], interval: Duration) -> Vec<RuleFile> {
 }
 
 impl Evaluator {
+    /// False while the collector starts, when missing or old data would raise false alerts and resolve true ones.
+    fn is_ready(&self) -> bool {
+        !self.ingest.is_replaying() && !self.book.awaits_own_metrics.load(Ordering::Acquire)
+    }
+
     /// Returns the alerts to send, and whether the state must be saved first; `None` when the collector is stopping.
     fn evaluate(
         &self,

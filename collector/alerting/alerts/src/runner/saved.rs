@@ -167,7 +167,7 @@ impl SavedRulesRunner {
     /// Evaluates a tenant's most overdue rule, if one is due. Returns when its next one is due.
     fn evaluate(&mut self, name: &TenantName, stop: &StopFlag) -> Option<Duration> {
         let (evaluator, now) = (&self.evaluator, self.evaluator.clock.monotonic());
-        if evaluator.ingest.is_replaying() || stop.is_set() || !self.leadership.is_evaluating() {
+        if !evaluator.is_ready() || stop.is_set() || !self.leadership.is_evaluating() {
             return None;
         }
         // A tenant that has never sent anything has no matches.
