@@ -48,6 +48,7 @@ mod released_data;
 mod retention;
 mod retries;
 mod rules;
+mod scraping;
 mod send;
 mod sessions;
 mod spans;

@@ -76,7 +76,7 @@ fn account(process: &OutriggerProcess, signal: &str) -> Value {
         .clone()
 }
 
-fn doctor(process: &OutriggerProcess, dir: &Path) -> String {
+pub(crate) fn doctor(process: &OutriggerProcess, dir: &Path) -> String {
     let mut command = Command::new(binary_path());
     let output = command.args(["doctor", "--url", &process.web.to_string()]).current_dir(dir).output().unwrap();
     String::from_utf8(output.stdout).unwrap()

@@ -130,6 +130,13 @@ pub fn labels(series: &[u8]) -> Result<Vec<(String, String)>, SyntaxError> {
     if is_repeated { Err(SyntaxError::RepeatedLabel) } else { Ok(labels) }
 }
 
+/// The most memory that [`labels`] or [`exemplar`] takes for a text, with its result.
+pub fn decoding_bytes_max(written: &[u8]) -> usize {
+    // A list has room for four labels at first, and doubles. While it grows or is sorted, it exists twice.
+    let labels = memchr::memchr_iter(b',', written).take(SENT_LABELS_MAX).count() + 4;
+    written.len() + labels * (4 * size_of::<(String, String)>() + NAME_LABEL.len())
+}
+
 /// The labels, value and time of [`Sample::exemplar`]; `None` if there is none, or it is broken.
 pub fn exemplar(written: &[u8]) -> Option<(Vec<(String, String)>, Sample<'_>)> {
     let exemplar = sample(written.trim_ascii(), Syntax::OpenMetrics).ok()?;

@@ -52,6 +52,7 @@ struct TargetList<'a> {
 struct ActiveTarget<'a> {
     /// The name of the job.
     scrape_pool: &'a str,
+    /// Without the values of parameters, unless a label has them too.
     scrape_url: &'a str,
     /// The labels that its series get.
     labels: &'a Labels,
@@ -111,7 +112,7 @@ fn shown(target: &Target) -> ActiveTarget<'_> {
     let last = target.last.lock().clone();
     ActiveTarget {
         scrape_pool: &target.job.name,
-        scrape_url: target.url.as_str(),
+        scrape_url: &target.shown_url,
         labels: &target.labels,
         discovered_labels: &target.discovered,
         health: last.as_ref().map_or("unknown", |last| if last.is_up { "up" } else { "down" }),

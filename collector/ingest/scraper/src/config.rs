@@ -12,6 +12,7 @@ pub(crate) use self::http::{Credential, HttpSettings, TlsSettings};
 use crate::Labels;
 use crate::limits::{FILE_BYTES_MAX, FILE_DEPTH_MAX, INTERVAL_MIN, PAGE_BYTES_MAX};
 use crate::relabel::Rule;
+use crate::secrets::{Hide, hide_in_address};
 use basics::quantity;
 use regex::Regex;
 use std::io::Read;
@@ -90,6 +91,14 @@ pub(crate) struct JobSettings {
     pub(crate) metric_rules: Vec<Rule>,
     pub(crate) limits: PageLimits,
     pub(crate) http: HttpSettings,
+}
+
+impl JobSettings {
+    /// A job without rules or limits.
+    pub(crate) fn plain() -> JobSettings {
+        let node = parse("job_name: plain").expect("it is valid YAML");
+        settings(&node, None, Path::new("")).expect("all other keys have defaults")
+    }
 }
 
 /// A page beyond one of these fails its scrape.
@@ -222,17 +231,12 @@ fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, Located
     // Rules may turn anything into an address, as they do for the blackbox exporter.
     let mut addresses = groups.iter().flat_map(|group| &group.addresses).filter(|_| settings.target_rules.is_empty());
     if let Some(address) = addresses.find(|address| address.contains('/')) {
-        let address = without_password(address);
+        let address = hide_in_address(address, Hide::All);
         return Err(
             node.error(format!("the target {address:?} must be HOST:PORT; set scheme and metrics_path for the rest"))
         );
     }
     Ok(Job { settings: Arc::new(settings), groups, files })
-}
-
-/// An address as an error may show it.
-pub(crate) fn without_password(address: &str) -> String {
-    address.rsplit_once('@').map_or_else(|| address.to_owned(), |(_, host)| format!("…@{host}"))
 }
 
 fn check_keys(job: &Node) -> Result<(), LocatedError> {

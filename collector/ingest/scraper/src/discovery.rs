@@ -1,11 +1,16 @@
 //! Finds the targets of all jobs, and notices when their files change.
 
+use crate::Labels;
 use crate::config::{self, Group, Jobs};
 use crate::limits::TARGETS_MAX;
+use crate::secrets::{Hide, hide_in_address};
 use crate::target::Target;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::SystemTime;
+
+/// The label of the second and later targets whose other labels are equal without their secrets.
+const NUMBER_LABEL: &str = "outrigger_target";
 
 /// The files as they were last read.
 pub(crate) struct Discovery {
@@ -56,6 +61,7 @@ impl Discovery {
 
     fn add_targets(&self, found: &mut Found) {
         let mut known = BTreeSet::new();
+        let mut hidden_counts = BTreeMap::new();
         for job in &self.jobs.jobs {
             let paths: Vec<_> = job.files.iter().flat_map(|pattern| config::matching(pattern)).collect();
             let of_files = paths
@@ -67,9 +73,13 @@ impl Discovery {
                     labels.insert("__address__".to_owned(), address.clone());
                     labels.extend(path.map(|path| ("__meta_filepath".to_owned(), path.display().to_string())));
                     match Target::new(job.settings.clone(), labels) {
-                        Ok(target) => found.targets.extend(target.filter(|target| known.insert(target.identity()))),
+                        Ok(Some(mut target)) if known.insert(target.identity()) => {
+                            number_if_alike(&mut target, &mut hidden_counts);
+                            found.targets.push(target);
+                        }
+                        Ok(_) => {}
                         Err(error) => {
-                            let address = config::without_password(address);
+                            let address = hide_in_address(address, Hide::All);
                             found.errors.push(format!("job {:?}, target {address:?}: {error}", job.settings.name))
                         }
                     }
@@ -90,6 +100,18 @@ impl Discovery {
             (path, state.ok())
         };
         paths.map(stamp).collect()
+    }
+}
+
+/// Keeps the series of targets apart whose labels differed only in a secret. `counts` has the targets so far by their labels.
+fn number_if_alike(target: &mut Target, counts: &mut BTreeMap<Labels, usize>) {
+    if !target.has_hidden_labels {
+        return;
+    }
+    let count = counts.entry(target.labels.clone()).or_default();
+    *count += 1;
+    if *count > 1 {
+        target.labels.insert(NUMBER_LABEL.to_owned(), count.to_string());
     }
 }
 

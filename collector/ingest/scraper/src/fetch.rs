@@ -1,16 +1,20 @@
 //! Gets the page of a target, under the memory budget.
 
 use crate::config::{Credential, HttpSettings, JobSettings, TlsSettings};
-use crate::limits::{CONNECT_TIMEOUT, INLINE_BYTES_MAX, REDIRECTS_MAX};
+use crate::connections::Turn;
+use crate::limits::{CONNECT_TIMEOUT, CONNECTION_BYTES, INFLATER_BYTES, INLINE_BYTES_MAX, REDIRECTS_MAX};
+use crate::memory::{Charge, NoMemory};
 use crate::target::Target;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use basics::{MemoryBudget, Reservation, error_chain};
+use basics::error_chain;
 use bytes::Bytes;
 use codecs::exposition::Syntax;
 use codecs::inflate::{Coding, InflateStep, Inflater};
+use codecs::limits::INFLATE_STEP_BYTES;
 use http::header::{
-    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, USER_AGENT,
+    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION,
+    USER_AGENT,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode};
 use http_body_util::Full;
@@ -18,6 +22,7 @@ use service::http_client::{HttpClient, Incoming, Url};
 use service::tls::{ClientConfig, TlsError, client_config, unverified_client_config};
 use service::{BodyLimits, CollectError, collect};
 use std::net::IpAddr;
+use tokio::time::Instant;
 
 const TYPES: &str = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,\
     text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
@@ -27,7 +32,9 @@ const AGENT: &str = concat!("Outrigger/", env!("CARGO_PKG_VERSION"));
 pub(crate) struct Fetched {
     pub(crate) body: Bytes,
     pub(crate) syntax: Syntax,
-    _reservation: Reservation,
+    /// When the head of the response arrived.
+    pub(crate) answered: Instant,
+    _charge: Charge,
 }
 
 /// The clients that were made so far. Jobs with equal settings share one.
@@ -58,8 +65,11 @@ pub(crate) fn tls_config(settings: &TlsSettings) -> Result<ClientConfig, TlsErro
 }
 
 /// Gets and decompresses a page. The error is for the operator.
-pub(crate) async fn fetch(target: &Target, client: &HttpClient, budget: &MemoryBudget) -> Result<Fetched, String> {
-    let (head, body) = final_response(target, client).await?.into_parts();
+pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>) -> Result<Fetched, String> {
+    let limits = BodyLimits { budget: turn.budget.clone(), bytes_max: target.job.limits.bytes };
+    let _connection = limits.reserve(CONNECTION_BYTES).await.map_err(explain)?;
+    let (head, body) = final_response(target, client, turn).await?.into_parts();
+    let answered = Instant::now();
     if head.status != StatusCode::OK {
         return Err(format!("the server returned the status {}", head.status));
     }
@@ -71,26 +81,32 @@ pub(crate) async fn fetch(target: &Target, client: &HttpClient, budget: &MemoryB
         }
         _ => Syntax::Text,
     };
-    let limits = BodyLimits { budget: budget.clone(), bytes_max: target.job.limits.bytes };
-    let explained = |error| match error {
+    let (mut body, reservation) = collect(body, header(CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explain)?;
+    let mut charge = Charge::new(reservation);
+    if header(CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
+        // Pages compress ten to twenty times.
+        let bytes = 20 * body.len();
+        let mut decompress = || inflate(&body, limits.bytes_max, &mut charge);
+        let plain = if bytes > INLINE_BYTES_MAX { tokio::task::block_in_place(decompress) } else { decompress() };
+        let plain = plain.map_err(explain)?;
+        let held_bytes = plain.capacity();
+        body = plain.into();
+        charge.shrink_to(held_bytes);
+    }
+    Ok(Fetched { body, syntax, answered, _charge: charge })
+}
+
+fn explain(error: CollectError) -> String {
+    match error {
         CollectError::TooLarge { limit_bytes } => {
             format!("the page is larger than {limit_bytes} bytes (body_size_limit)")
         }
         CollectError::Memory { .. } => "the page does not fit into the memory budget".to_owned(),
         CollectError::Incomplete(cause) => format!("the page ended early: {cause}"),
-    };
-    let (mut body, mut reservation) =
-        collect(body, header(CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explained)?;
-    if header(CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
-        // Pages compress ten to twenty times.
-        let bytes = 20 * body.len();
-        let mut inflate = || inflated(&body, limits.bytes_max, &mut reservation).map_err(explained);
-        body = if bytes > INLINE_BYTES_MAX { tokio::task::block_in_place(inflate) } else { inflate() }?;
     }
-    Ok(Fetched { body, syntax, _reservation: reservation })
 }
 
-async fn final_response(target: &Target, client: &HttpClient) -> Result<Response<Incoming>, String> {
+async fn final_response(target: &Target, client: &HttpClient, turn: &Turn<'_>) -> Result<Response<Incoming>, String> {
     let (mut url, http) = (target.url.clone(), &target.job.http);
     for _ in 0..=REDIRECTS_MAX {
         let mut request = Request::get(url.as_str())
@@ -101,6 +117,9 @@ async fn final_response(target: &Target, client: &HttpClient) -> Result<Response
             .header("x-prometheus-scrape-timeout-seconds", target.timeout.as_secs_f64().to_string())
             .body(Full::default())
             .map_err(|error| format!("invalid URL: {error}"))?;
+        if !turn.keeps_connection {
+            request.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
         // A redirect must not lead a credential to another server.
         if url.origin() == target.url.origin() {
             request.headers_mut().extend(secret_headers(http)?);
@@ -137,20 +156,23 @@ fn is_local(url: &Url) -> bool {
     host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
-fn inflated(packed: &[u8], bytes_max: u64, reservation: &mut Reservation) -> Result<Bytes, CollectError> {
-    let (mut inflater, mut input, mut plain) = (Inflater::new(Coding::Gzip, bytes_max), packed, Vec::new());
+/// Decompresses a page of gzip. The capacity of the result stays charged.
+pub(crate) fn inflate(mut packed: &[u8], bytes_max: u64, charge: &mut Charge) -> Result<Vec<u8>, CollectError> {
+    let no_memory = |NoMemory| CollectError::Memory { limit_bytes: 0 };
     let failed = |error| match error {
         codecs::CodecError::BodyTooLarge { limit_bytes } => CollectError::TooLarge { limit_bytes },
         _ => CollectError::Incomplete("it is not valid gzip".to_owned()),
     };
+    // The decoder of a further member is made while that of the one before still exists.
+    charge.add(2 * INFLATER_BYTES).map_err(no_memory)?;
+    let mut inflater = Inflater::new(Coding::Gzip, bytes_max);
+    let mut plain = Vec::new();
     loop {
-        // The buffer may double in the next step.
-        if !reservation.try_grow_to((packed.len() + 2 * (plain.len() + codecs::limits::INFLATE_STEP_BYTES)) as u64) {
-            return Err(CollectError::Memory { limit_bytes: 0 });
-        }
-        if inflater.step(&mut input, &mut plain).map_err(failed)? == InflateStep::NeedsInput {
+        charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(no_memory)?;
+        if inflater.step(&mut packed, &mut plain).map_err(failed)? == InflateStep::NeedsInput {
+            charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(no_memory)?;
             inflater.finish(&mut plain).map_err(failed)?;
-            return Ok(plain.into());
+            return Ok(plain);
         }
     }
 }

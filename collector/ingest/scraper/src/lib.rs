@@ -5,19 +5,28 @@
 //!
 //! Always true:
 //! - `up` is 1 only if the whole page was read, and none of its requests was refused;
-//! - a series that leaves its page, or whose target leaves the configuration, is marked stale. If an overload refuses the
-//!   marker, the series ends by itself after five minutes;
+//! - a series that leaves its page, or whose target leaves the configuration, is marked stale. A marker that an overload
+//!   refuses is sent again, with its own time;
+//! - a target that hangs delays no target that answers, and a sample has the time at which its page was read;
+//! - no list, error or label of a target shows a secret of its URL;
 //! - a file with errors changes nothing while the collector runs.
 //!
 //! Start at [`Scraper::run`]. `config` and `discovery` find the targets, and `scrape` is the loop of each.
 
 mod api;
 mod config;
+mod connections;
 mod discovery;
 mod fetch;
+#[doc(hidden)]
+pub mod fuzz;
 mod limits;
+mod memory;
+mod metadata;
 mod relabel;
+mod requests;
 mod scrape;
+mod secrets;
 mod series;
 mod target;
 
@@ -25,16 +34,16 @@ pub use api::{TARGETS_PATH, Targets, operation};
 pub use config::{Jobs, load};
 
 use basics::{Clock, MemoryBudget, TenantName};
+use connections::Connections;
 use discovery::Discovery;
 use fetch::Clients;
-use limits::{RELOAD_INTERVAL, SCRAPES_AT_ONCE_MAX};
+use limits::RELOAD_INTERVAL;
 use receivers::Receiver;
 use service::{Caller, Environment, Shutdown};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use target::Target;
-use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 /// Label names and their values.
@@ -64,7 +73,7 @@ struct Context {
     budget: MemoryBudget,
     /// Keeps an exporter from choosing series whose hashes collide.
     seed: u64,
-    turns: Semaphore,
+    connections: Connections,
 }
 
 impl Scraper {
@@ -77,12 +86,12 @@ impl Scraper {
         let caller =
             Caller { tenant: tenant.clone(), name: "scraper".into(), ..Caller::local(([127, 0, 0, 1], 0).into()) };
         let context = Context {
+            connections: Connections::new(service::descriptors::raise_open_files_limit(), receiver.budget()),
             budget: receiver.budget().fair_share(),
             receiver,
             caller,
             clock: environment.clock.clone(),
             seed: environment.salt_seed,
-            turns: Semaphore::new(SCRAPES_AT_ONCE_MAX),
         };
         Scraper { files, context: Arc::new(context), targets: Targets::of(tenant) }
     }
@@ -101,6 +110,7 @@ impl Scraper {
         let (mut loops, mut running) = (JoinSet::new(), Vec::<(Arc<Target>, Shutdown)>::new());
         loop {
             if let Some(found) = tokio::task::block_in_place(|| discovery.changes()) {
+                self.context.connections.set_target_count(found.targets.len());
                 let mut old: BTreeMap<_, _> = running.drain(..).map(|entry| (entry.0.identity(), entry)).collect();
                 for target in found.targets {
                     let (kept, changed) = match old.remove(&target.identity()) {

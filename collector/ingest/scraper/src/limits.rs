@@ -1,6 +1,6 @@
 //! The limits of the scraper, and what happens at each.
 
-use basics::MIB;
+use basics::{KIB, MIB};
 use std::time::Duration;
 
 /// How often the configuration and the files of targets are checked for changes.
@@ -11,8 +11,24 @@ pub(crate) const FILE_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub(crate) const FILE_DEPTH_MAX: usize = 32;
 /// Most targets; further ones are an error, and are not scraped.
 pub(crate) const TARGETS_MAX: usize = 10_000;
-/// Most scrapes at once; further ones wait.
-pub(crate) const SCRAPES_AT_ONCE_MAX: usize = 512;
+/// What a scrape is charged for the buffers of its connection, and for its error.
+pub(crate) const CONNECTION_BYTES: u64 = 24 * KIB;
+/// Connections take at most this fraction of the memory budget. Further scrapes wait.
+pub(crate) const CONNECTIONS_SHARE_OF_BUDGET: u64 = 4;
+/// The same for the limit of open files, a quarter of which is reserved for files and outgoing connections.
+pub(crate) const CONNECTIONS_SHARE_OF_FILES: u64 = 5;
+/// Slow and new targets leave this fraction of the connections to the others.
+pub(crate) const PROMPT_SHARE_OF_CONNECTIONS: usize = 8;
+/// Their pages take at most this fraction of the memory budget; beyond it their scrapes fail.
+pub(crate) const SLOW_SHARE_OF_BUDGET: u64 = 2;
+/// The samples of a response that begins later than this get its time, and not that of the request.
+pub(crate) const PROMPT_RESPONSE: Duration = Duration::from_millis(500);
+/// A stale marker that is refused is sent again for this long. After that, its series ends five minutes after its last sample.
+pub(crate) const MARKERS_KEPT_FOR: Duration = Duration::from_secs(600);
+/// The pause before the markers of a removed target are sent again.
+pub(crate) const MARKERS_RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The state of a gzip decoder: its window and its tables.
+pub(crate) const INFLATER_BYTES: usize = 64 * 1024;
 /// Shortest scrape interval; a shorter one is an error.
 pub(crate) const INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// The first scrapes of new targets are spread over this time. Later ones are spread over their interval.

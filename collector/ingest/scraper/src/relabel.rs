@@ -5,7 +5,13 @@
 use crate::Labels;
 use md5::{Digest, Md5};
 use regex::Regex;
+use std::convert::Infallible;
 use yaml::{LocatedError, Node};
+
+/// What a label takes besides its texts: its share of a map's nodes, which may be half empty, and of a list that doubles.
+const LABEL_BYTES: usize = 256;
+/// The first node of a map.
+const MAP_BYTES: usize = 1_024;
 
 const KEYS: [&str; 7] = ["source_labels", "separator", "regex", "modulus", "target_label", "replacement", "action"];
 
@@ -132,6 +138,38 @@ impl Rule {
         true
     }
 
+    /// The most memory that [`Rule::apply`] adds to these labels, with its temporary values.
+    fn growth_bytes_max(&self, labels: &Labels) -> usize {
+        let source_bytes =
+            |name: &String| labels.get(name).map_or(0, String::len) + self.separator.len() + size_of::<&str>();
+        let value_bytes: usize = self.sources.iter().map(source_bytes).sum();
+        // Each `$` of a template may stand for the whole text.
+        let expanded = |template: &str, bytes: usize| template.len() + template.matches('$').count() * bytes;
+        let new_bytes = match self.action {
+            Action::Keep
+            | Action::Drop
+            | Action::KeepEqual
+            | Action::DropEqual
+            | Action::LabelDrop
+            | Action::LabelKeep => 0,
+            Action::Replace => {
+                LABEL_BYTES + expanded(&self.target, value_bytes) + expanded(&self.replacement, value_bytes)
+            }
+            // A letter of the other case may be three times as long.
+            Action::HashMod | Action::Lowercase | Action::Uppercase => {
+                LABEL_BYTES + self.target.len() + 3 * value_bytes
+            }
+            Action::LabelMap => {
+                let copy = |(name, value): (&String, &String)| {
+                    LABEL_BYTES + expanded(&self.replacement, name.len()) + value.len()
+                };
+                labels.iter().map(copy).sum()
+            }
+        };
+        // A new text grows by doubling, and is copied once more when the labels are encoded.
+        value_bytes + 3 * new_bytes
+    }
+
     /// The template with the groups of a match; `None` if the text does not match.
     fn expanded(&self, text: &str, template: &str) -> Option<String> {
         let mut out = String::new();
@@ -141,9 +179,30 @@ impl Rule {
 }
 
 /// Applies rules in their order; `None` if one drops the labels.
-pub(crate) fn relabel(mut labels: Labels, rules: &[Rule]) -> Option<Labels> {
+pub(crate) fn relabel(labels: Labels, rules: &[Rule]) -> Option<Labels> {
+    let Ok(kept) = relabel_within(labels, rules, |_| Ok::<(), Infallible>(()));
+    kept
+}
+
+/// Like [`relabel`]. Before each rule it calls `charge` with the most memory that the rule adds.
+pub(crate) fn relabel_within<E>(
+    mut labels: Labels,
+    rules: &[Rule],
+    mut charge: impl FnMut(usize) -> Result<(), E>,
+) -> Result<Option<Labels>, E> {
     labels.retain(|_, value| !value.is_empty());
-    rules.iter().all(|rule| rule.apply(&mut labels)).then_some(labels)
+    for rule in rules {
+        charge(rule.growth_bytes_max(&labels))?;
+        if !rule.apply(&mut labels) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(labels))
+}
+
+/// The most memory that a copy of these labels takes.
+pub(crate) fn bytes_of(labels: &Labels) -> usize {
+    MAP_BYTES + labels.iter().map(|(name, value)| LABEL_BYTES + name.len() + value.len()).sum::<usize>()
 }
 
 /// An empty value removes the label.

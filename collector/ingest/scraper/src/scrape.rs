@@ -1,14 +1,18 @@
 //! The loop of one target: fetches its page on schedule, and admits the samples with `up` and the other series about the scrape.
 
 use crate::Context;
+use crate::connections::Pace;
 use crate::fetch::fetch;
 use crate::limits::{
-    ERROR_CHARS_MAX, FIRST_SCRAPE_WITHIN, INLINE_BYTES_MAX, METADATA_INTERVAL, REQUEST_BYTES, SCHEDULE_TOLERANCE,
+    ERROR_CHARS_MAX, FIRST_SCRAPE_WITHIN, INLINE_BYTES_MAX, MARKERS_KEPT_FOR, MARKERS_RETRY_PAUSE, METADATA_INTERVAL,
+    PROMPT_RESPONSE, SCHEDULE_TOLERANCE,
 };
-use crate::series::{Sample, Scraped, SeriesCache};
+use crate::metadata::Metadata;
+use crate::requests::{Report, RequestPlan, Requests};
+use crate::series::{Scraped, SeriesCache};
 use crate::target::{Outcome, Target};
 use basics::Timestamp;
-use codecs::remote_write::write::{push_labels, push_sample};
+use codecs::remote_write::write::push_labels;
 use model::{NAME_LABEL, STALE};
 use service::Shutdown;
 use service::http_client::HttpClient;
@@ -17,7 +21,7 @@ use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The series about a scrape. As in Prometheus, a page's own series with the same labels takes the place of one.
+/// The series about a scrape.
 const REPORT: [&str; 5] = [
     "up",
     "scrape_duration_seconds",
@@ -35,6 +39,17 @@ struct Scrapes {
     report: [Vec<u8>; REPORT.len()],
     /// The hash of the metadata that was sent last, and when.
     metadata: Option<(u64, Instant)>,
+    pace: Pace,
+    /// The time of the last scrape that may have stored anything.
+    last_time: Option<Timestamp>,
+}
+
+/// What is not stored of a scrape.
+enum StoreError {
+    /// A request was refused, and may be admitted later.
+    Refused(String),
+    /// Some samples were rejected for good.
+    Rejected(String),
 }
 
 /// Scrapes a target until its `removal`, and then marks its series stale.
@@ -47,16 +62,13 @@ pub(crate) async fn run(target: Arc<Target>, client: HttpClient, context: Arc<Co
     });
     let reservation = context.budget.try_reserve(0).expect("nothing can always be reserved");
     let cache = SeriesCache::new(context.seed, reservation);
-    let mut scrapes = Scrapes { target, client, context, cache, report, metadata: None };
+    let mut scrapes =
+        Scrapes { target, client, context, cache, report, metadata: None, pace: Pace::Slow, last_time: None };
     tokio::select! {
         () = scrapes.repeat() => {}
         () = removal.requested() => {}
     }
-    if scrapes.target.last.lock().is_some() {
-        scrapes.cache.skip_round();
-        let ended = scrapes.store(Scraped::default(), scrapes.context.clock.now(), [STALE; REPORT.len()]).await;
-        basics::ignore_error(ended, "its series end by themselves after five minutes");
-    }
+    scrapes.end_series().await;
 }
 
 impl Scrapes {
@@ -66,22 +78,53 @@ impl Scrapes {
         let within = |span: Duration| span.mul_f64(f64::from(u32::try_from(place % 1_000).unwrap_or(0)) / 1_000.0);
         // The stale markers of a predecessor must be older than the first samples.
         sleep(2 * SCHEDULE_TOLERANCE + within(FIRST_SCRAPE_WITHIN.min(interval))).await;
-        let mut last = self.context.clock.now();
+        let mut due = self.context.clock.now();
         let mut ticks = interval_at(Instant::now() + interval / 2 + within(interval), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
-            self.scrape(last).await;
+            due = self.scrape(due).await.saturating_add(interval);
             ticks.tick().await;
-            let (now, due) = (self.context.clock.now(), last.saturating_add(interval));
-            last = if u128::from(now.0.abs_diff(due.0)) <= SCHEDULE_TOLERANCE.as_nanos() { due } else { now };
         }
     }
 
-    async fn scrape(&mut self, time: Timestamp) {
+    /// Marks all series stale, and tries again while that is refused.
+    async fn end_series(&mut self) {
+        let Some(last_time) = self.last_time else { return };
+        let time = self.context.clock.now().max(last_time.saturating_add(Duration::from_millis(1)));
+        let end = Instant::now() + MARKERS_KEPT_FOR;
+        loop {
+            self.cache.skip_round();
+            let stored = self.store(Scraped::default(), time, [STALE; REPORT.len()]).await;
+            if !matches!(stored, Err(StoreError::Refused(_))) || Instant::now() >= end {
+                return;
+            }
+            sleep(MARKERS_RETRY_PAUSE).await;
+        }
+    }
+
+    /// Scrapes once, and returns when that began.
+    async fn scrape(&mut self, due: Timestamp) -> Timestamp {
         let (target, context) = (self.target.clone(), self.context.clone());
-        let _turn = context.turns.acquire().await;
+        let turn = context.connections.turn(self.pace).await;
+        // The clock is read after every wait that comes before the request.
+        let now = context.clock.now();
+        let start = if u128::from(now.0.abs_diff(due.0)) <= SCHEDULE_TOLERANCE.as_nanos() { due } else { now };
         let (begun, mut scraped) = (Instant::now(), Scraped::default());
-        let fetched = timeout(target.timeout, fetch(&target, &self.client, &context.budget)).await;
+        let fetched = timeout(target.timeout, fetch(&target, &self.client, &turn)).await;
+        drop(turn);
+        self.pace = if begun.elapsed() < target.timeout / 2 { Pace::Prompt } else { Pace::Slow };
+
+        let mut time = match &fetched {
+            Ok(Ok(page)) if page.answered - begun > PROMPT_RESPONSE => now.saturating_add(page.answered - begun),
+            _ => start,
+        };
+        // After a late response, the next scrape may have been due a moment before it.
+        if let Some(earliest) = self.last_time.map(|last| last.saturating_add(Duration::from_millis(1)))
+            && (earliest.saturating_sub(2 * SCHEDULE_TOLERANCE)..earliest).contains(&time)
+        {
+            time = earliest;
+        }
+        self.last_time = Some(time);
         let read = match fetched
             .unwrap_or_else(|_| Err(format!("no complete response within {:?} (scrape_timeout)", target.timeout)))
         {
@@ -117,6 +160,7 @@ impl Scrapes {
             scraped.added as f64,
         ];
         let stored = self.store(scraped, time, report).await;
+        let stored = stored.map_err(|(StoreError::Refused(message) | StoreError::Rejected(message))| message);
         let error: String =
             read.and(stored).and(left_out).err().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect();
         let before = target.last.lock().replace(Outcome { time, duration, samples, is_up, error: error.clone() });
@@ -124,63 +168,65 @@ impl Scrapes {
             let instance = target.labels.get("instance");
             tracing::warn!(job = target.job.name, instance, error, "a scrape failed");
         }
+        start
     }
 
-    /// Admits the samples, the stale markers and the report of a round. The error says what is not stored.
+    /// Admits the stale markers, the samples and the report of a round.
     async fn store(
         &mut self,
         mut scraped: Scraped,
         time: Timestamp,
-        mut report: [f64; REPORT.len()],
-    ) -> Result<(), String> {
+        mut values: [f64; REPORT.len()],
+    ) -> Result<(), StoreError> {
         let time_ms = millis(time);
-        self.cache.end_round(time_ms, &mut scraped.samples);
-        let hash = xxh3_64(&scraped.metadata);
+        self.cache.end_round(time_ms, &scraped.samples);
+        let hash = scraped.metadata.hash();
         let is_known = self.metadata.is_some_and(|(known, sent)| known == hash && sent.elapsed() < METADATA_INTERVAL);
-        let mut request = if is_known { Vec::new() } else { scraped.metadata };
-        let (end, mut outcome) = (Instant::now() + self.target.interval, Ok(()));
-        let mut samples = scraped.samples.iter();
+        if is_known {
+            scraped.metadata = Metadata::default();
+        }
+        let end = Instant::now() + self.target.interval;
+        let mut outcome = Ok(());
+        let mut next = 0;
         loop {
-            request.reserve(REQUEST_BYTES.min(256 * (samples.len() + REPORT.len())));
-            while request.len() < REQUEST_BYTES
-                && let Some(Sample { series, time_ms, value, exemplar, .. }) = samples.next()
-            {
-                push_sample(self.cache.labels(*series), (*time_ms, *value), exemplar.as_deref(), &mut request);
-            }
-            let is_last = samples.len() == 0;
-            for (labels, value) in
-                self.report.iter().zip(report).filter(|(labels, _)| is_last && !self.cache.is_sampled(labels))
-            {
-                push_sample(labels, (time_ms, value), None, &mut request);
-            }
-            let submitted = self.submit(std::mem::take(&mut request), end).await;
-            if submitted.is_err() && report[0] > 0.0 {
-                report[0] = 0.0;
-            }
-            outcome = outcome.and(submitted.and_then(|rejection| rejection.map_or(Ok(()), Err)));
-            if is_last {
-                break;
+            let report = Report { labels: &self.report, values: &values, time_ms };
+            let requests = Requests { cache: &self.cache, scraped: &scraped, report };
+            let Some(plan) = requests.plan(next) else { break };
+            next = plan.entries.end;
+            match self.submit(&requests, &plan, end).await {
+                Err(refused @ StoreError::Refused(_)) => {
+                    // A stale marker of `up` stays one.
+                    if values[0] > 0.0 {
+                        values[0] = 0.0;
+                    }
+                    outcome = Err(refused);
+                }
+                admitted => {
+                    self.cache.note_stored(plan.entries);
+                    outcome = outcome.and(admitted);
+                }
             }
         }
         if !is_known && outcome.is_ok() {
             self.metadata = Some((hash, Instant::now()));
         }
-        self.cache.forget_ended();
+        self.cache.forget_ended(scraped);
         outcome
     }
 
-    /// Returns why some samples were rejected, if any were.
-    async fn submit(&self, request: Vec<u8>, end: Instant) -> Result<Option<String>, String> {
+    /// Builds a request once its memory is reserved, and tries to have it admitted until `end`.
+    async fn submit(&self, requests: &Requests<'_>, plan: &RequestPlan, end: Instant) -> Result<(), StoreError> {
         let Context { receiver, caller, budget, .. } = &*self.context;
         let limits = service::BodyLimits { budget: budget.clone(), bytes_max: u64::MAX };
-        let refused = |error: &dyn std::fmt::Display| format!("samples are not stored: {error}");
-        let reservation = limits.reserve(request.len() as u64).await.map_err(|error| refused(&error))?;
+        let refused = |error: &dyn std::fmt::Display| StoreError::Refused(format!("samples are not stored: {error}"));
+        let reservation = limits.reserve(plan.bytes_max as u64).await.map_err(|error| refused(&error))?;
+        let request = requests.build(plan);
         let within = end.saturating_duration_since(Instant::now());
         let receipt = receiver
             .submit_scrape(caller, (request.into(), reservation), within)
             .await
             .map_err(|error| refused(&error))?;
-        Ok((receipt.rejected > 0).then_some(receipt.message))
+        if receipt.rejected > 0 { Err(StoreError::Rejected(receipt.message)) } else { Ok(()) }
     }
 }
 

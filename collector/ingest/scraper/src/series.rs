@@ -3,23 +3,33 @@
 //! A series is parsed and relabelled once. From then on it is recognised by the hash of its text, which is usually that of the
 //! entry after the previous one.
 //!
+//! Always true:
+//! - all that a page allocates here is charged first, also what lives for one line only;
+//! - a series that has ended is kept until its stale marker is stored, or for [`MARKERS_KEPT_FOR`].
+//!
 //! Start at [`SeriesCache::read`].
 
 use crate::Labels;
 use crate::config::JobSettings;
-use crate::limits::{AHEAD_MAX, BEHIND_MAX};
-use crate::relabel::relabel;
+use crate::limits::{AHEAD_MAX, BEHIND_MAX, MARKERS_KEPT_FOR};
+use crate::memory::{Charge, NoMemory};
+use crate::metadata::{Family, Metadata};
+use crate::relabel::{bytes_of, relabel_within};
+use crate::requests::LABEL_FRAME_BYTES_MAX;
 use basics::Reservation;
 use codecs::exposition::{self, Line, Page, Syntax};
-use codecs::remote_write::write::{SampleExemplar, push_labels, push_metadata};
-use codecs::remote_write::{MetricType, WrittenMetadata};
-use model::{NAME_LABEL, STALE};
+use codecs::remote_write::MetricType;
+use codecs::remote_write::write::{SampleExemplar, push_labels};
+use model::NAME_LABEL;
 use std::collections::HashMap;
+use std::ops::Range;
+use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// What a series takes besides its labels: its entry, its places in two tables, and its sample.
-const SERIES_CHARGE_BYTES: usize = size_of::<Series>() + 2 * 32 + size_of::<Sample>();
-const NO_MEMORY: &str = "the series of the page do not fit into the memory budget";
+/// What the room for one series takes besides its labels: its entry, and 17 bytes in each of two tables that may be 7/16 full.
+const SLOT_BYTES: usize = size_of::<Series>() + 2 * 40;
+/// The least room for series. Smaller tables take more for each.
+const SLOTS_MIN: usize = 16;
 
 /// The series of the last page.
 pub(crate) struct SeriesCache {
@@ -30,7 +40,10 @@ pub(crate) struct SeriesCache {
     by_text: HashMap<u64, usize>,
     /// Several texts can mean one series. The first one's entry has its state.
     by_labels: HashMap<u64, usize>,
-    reservation: Reservation,
+    /// The list and the tables have room for this many series.
+    slots: usize,
+    /// Also covers the [`Scraped`] of the current round.
+    charge: Charge,
 }
 
 struct Series {
@@ -47,6 +60,8 @@ struct Series {
     exemplar_hash: u64,
     /// It must be marked stale when it ends. A series with its own timestamps is not.
     is_live: bool,
+    /// When it ended, until its stale marker is stored; otherwise 0.
+    ended_ms: i64,
 }
 
 #[derive(Debug, Clone)]
@@ -63,8 +78,7 @@ pub(crate) struct Sample {
 #[derive(Debug, Default)]
 pub(crate) struct Scraped {
     pub(crate) samples: Vec<Sample>,
-    /// As a request of remote write.
-    pub(crate) metadata: Vec<u8>,
+    pub(crate) metadata: Metadata,
     /// The samples of the page, those that relabelling has kept, and the new series among them.
     pub(crate) scraped: usize,
     pub(crate) kept: usize,
@@ -82,7 +96,28 @@ impl SeriesCache {
             series: Vec::new(),
             by_text: HashMap::new(),
             by_labels: HashMap::new(),
-            reservation,
+            slots: 0,
+            charge: Charge::new(reservation),
+        }
+    }
+
+    pub(crate) fn charge(&self) -> &Charge {
+        &self.charge
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.series.len()
+    }
+
+    /// The time of a series' stale marker, if that is not stored yet.
+    pub(crate) fn ended_ms(&self, series: usize) -> Option<i64> {
+        Some(self.series[series].ended_ms).filter(|ended_ms| *ended_ms != 0)
+    }
+
+    /// Notes that the markers of these series are stored. The range may reach beyond the last series.
+    pub(crate) fn note_stored(&mut self, series: Range<usize>) {
+        for series in self.series.iter_mut().take(series.end).skip(series.start) {
+            series.ended_ms = 0;
         }
     }
 
@@ -109,7 +144,6 @@ impl SeriesCache {
         out: &mut Scraped,
     ) -> Result<(), String> {
         self.round += 1;
-        out.samples.reserve(self.series.len());
         let mut page = Page::new(body, syntax);
         let read = self.read_lines(&mut page, time_ms, (job, target), out);
         let read =
@@ -131,34 +165,64 @@ impl SeriesCache {
         self.round += 1;
     }
 
-    /// Appends a stale marker for each series that has ended.
-    pub(crate) fn end_round(&mut self, time_ms: i64, samples: &mut Vec<Sample>) {
-        for sample in samples.iter() {
+    /// Gives a stale marker to each series that has ended.
+    pub(crate) fn end_round(&mut self, time_ms: i64, samples: &[Sample]) {
+        for sample in samples {
             let series = &mut self.series[sample.series];
             series.is_live = !sample.has_own_time;
             series.own_time_ms = if sample.has_own_time { sample.time_ms } else { 0 };
         }
-        for (index, series) in self.series.iter_mut().enumerate() {
+        let oldest_ms = time_ms - millis(MARKERS_KEPT_FOR);
+        for series in &mut self.series {
             if series.sampled != self.round && std::mem::take(&mut series.is_live) {
-                samples.push(Sample { series: index, time_ms, value: STALE, exemplar: None, has_own_time: false });
+                series.ended_ms = time_ms;
+            } else if series.ended_ms < oldest_ms {
+                series.ended_ms = 0;
             }
         }
     }
 
-    /// Frees the series that were not on the last page.
-    pub(crate) fn forget_ended(&mut self) {
+    /// Frees what a round has read, and the series that were not on its page and need no marker.
+    pub(crate) fn forget_ended(&mut self, scraped: Scraped) {
+        drop(scraped);
         let round = self.round;
-        let is_current = |series: &Series| series.seen == round || series.sampled == round;
-        if self.series.iter().all(is_current) {
-            return;
+        let count = self.series.len();
+        self.series.retain(|series| series.seen == round || series.sampled == round || series.ended_ms != 0);
+        if self.series.len() < count {
+            self.rebuild_tables();
         }
-        self.series.retain(is_current);
-        self.series.shrink_to_fit();
-        (self.by_text, self.by_labels) = Default::default();
-        // An owner comes before the other entries of its series, and stays as long as one of them does.
-        (0..self.series.len()).for_each(|index| self.register(index));
         let label_bytes: usize = self.series.iter().map(|series| series.labels.len()).sum();
-        self.reservation.shrink_to((label_bytes + self.series.len() * SERIES_CHARGE_BYTES) as u64);
+        self.charge.shrink_to(label_bytes + self.slots * SLOT_BYTES);
+    }
+
+    fn rebuild_tables(&mut self) {
+        self.by_text.clear();
+        self.by_labels.clear();
+        if self.series.len() <= self.slots / 2 {
+            // The memory of the tables covers the copy of the list.
+            self.by_text = HashMap::new();
+            self.by_labels = HashMap::new();
+            self.slots = if self.series.is_empty() { 0 } else { self.series.len().max(SLOTS_MIN) };
+            self.series.shrink_to(self.slots);
+            self.by_text.reserve(self.slots);
+            self.by_labels.reserve(self.slots);
+        }
+        // An owner comes before the other entries of its series, and stays as long as one of them does.
+        for index in 0..self.series.len() {
+            self.register(index);
+        }
+    }
+
+    /// Makes room for half as many series again. The old and the new buffers exist together.
+    fn grow(&mut self) -> Result<(), NoMemory> {
+        let slots = (self.slots + self.slots / 2).max(SLOTS_MIN);
+        self.charge.add(slots * SLOT_BYTES)?;
+        self.series.reserve_exact(slots - self.series.len());
+        self.by_text.reserve(slots - self.by_text.len());
+        self.by_labels.reserve(slots - self.by_labels.len());
+        self.charge.release(self.slots * SLOT_BYTES);
+        self.slots = slots;
+        Ok(())
     }
 
     fn read_lines(
@@ -168,14 +232,22 @@ impl SeriesCache {
         rules: (&JobSettings, &Labels),
         out: &mut Scraped,
     ) -> Result<(), String> {
-        let [behind_ms, ahead_ms] =
-            [BEHIND_MAX, AHEAD_MAX].map(|span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
+        let [behind_ms, ahead_ms] = [BEHIND_MAX, AHEAD_MAX].map(millis);
+        self.charge.reserve(&mut out.samples, self.series.len())?;
         let (mut next, mut family) = (0, Family::default());
         while let Some(line) = page.next_line().map_err(|error| error.to_string())? {
             let sample = match line {
                 Line::Sample(sample) => sample,
                 Line::Metadata { keyword, name, text } => {
-                    family.note((keyword, name, text), &mut out.metadata);
+                    if name != family.name {
+                        out.metadata.push(&family, &mut self.charge)?;
+                        family = Family { name, ..Family::default() };
+                    }
+                    match keyword {
+                        b"TYPE" => family.kind = MetricType::from_name(text),
+                        b"HELP" => family.help = text,
+                        _ => family.unit = text,
+                    }
                     continue;
                 }
             };
@@ -202,9 +274,9 @@ impl SeriesCache {
             } else if own_time_ms.is_none_or(|own| own > series.own_time_ms) {
                 let time_ms = own_time_ms.unwrap_or(time_ms);
                 let is_new = std::mem::replace(&mut series.exemplar_hash, exemplar_hash) != exemplar_hash;
-                let exemplar = is_new.then(|| exposition::exemplar(sample.exemplar)).flatten().map(|(labels, read)| {
-                    Box::new(SampleExemplar { labels, value: read.value, time_ms: read.time_ms.unwrap_or(time_ms) })
-                });
+                let has_exemplar = is_new && !sample.exemplar.is_empty();
+                let exemplar = if has_exemplar { self.read_exemplar(sample.exemplar, time_ms)? } else { None };
+                self.charge.reserve(&mut out.samples, 1)?;
                 out.samples.push(Sample {
                     series: owner,
                     time_ms,
@@ -214,8 +286,15 @@ impl SeriesCache {
                 });
             }
         }
-        family.write(&mut out.metadata);
-        Ok(())
+        Ok(out.metadata.push(&family, &mut self.charge)?)
+    }
+
+    fn read_exemplar(&mut self, written: &[u8], time_ms: i64) -> Result<Option<Box<SampleExemplar>>, NoMemory> {
+        self.charge.need_scratch(exposition::decoding_bytes_max(written))?;
+        let Some((labels, read)) = exposition::exemplar(written) else { return Ok(None) };
+        let texts: usize = labels.iter().map(|(name, value)| name.capacity() + value.capacity()).sum();
+        self.charge.add(size_of::<SampleExemplar>() + labels.capacity() * size_of::<(String, String)>() + texts)?;
+        Ok(Some(Box::new(SampleExemplar { labels, value: read.value, time_ms: read.time_ms.unwrap_or(time_ms) })))
     }
 
     fn add(
@@ -225,15 +304,26 @@ impl SeriesCache {
         (job, target): (&JobSettings, &Labels),
         added: &mut usize,
     ) -> Result<usize, String> {
+        // The labels of the page and of the target are copied into a map, and from there into their encoded form.
+        let mut scratch_bytes = 2 * (exposition::decoding_bytes_max(text) + bytes_of(target));
+        self.charge.need_scratch(scratch_bytes)?;
         let exposed = exposition::labels(text).map_err(|error| error.to_string())?;
+        let kept =
+            relabel_within(with_target(exposed, target, job.honors_labels), &job.metric_rules, |growth_bytes| {
+                scratch_bytes = scratch_bytes.saturating_add(growth_bytes);
+                self.charge.need_scratch(scratch_bytes)
+            })?;
         let mut labels = Vec::new();
-        if let Some(kept) = relabel(with_target(exposed, target, job.honors_labels), &job.metric_rules) {
+        if let Some(kept) = kept {
             check_labels(&kept, job)?;
+            labels
+                .reserve_exact(kept.iter().map(|(name, value)| name.len() + value.len() + LABEL_FRAME_BYTES_MAX).sum());
             push_labels(kept.iter().map(|(name, value)| (&**name, &**value)), &mut labels);
         }
-        if !self.reservation.try_grow_to(self.reservation.bytes() + (labels.len() + SERIES_CHARGE_BYTES) as u64) {
-            return Err(NO_MEMORY.to_owned());
+        if self.series.len() == self.slots {
+            self.grow()?;
         }
+        self.charge.add(labels.len())?;
         let (index, labels) = (self.series.len(), Box::from(labels.as_slice()));
         self.series.push(Series {
             text_hash,
@@ -244,6 +334,7 @@ impl SeriesCache {
             own_time_ms: 0,
             exemplar_hash: 0,
             is_live: false,
+            ended_ms: 0,
         });
         self.register(index);
         *added += usize::from(self.series[index].owner == index && !self.series[index].labels.is_empty());
@@ -263,34 +354,8 @@ impl SeriesCache {
     }
 }
 
-/// The metadata of the family that is being read.
-#[derive(Default)]
-struct Family<'p> {
-    name: &'p [u8],
-    kind: MetricType,
-    help: &'p [u8],
-    unit: &'p [u8],
-}
-
-impl<'p> Family<'p> {
-    fn note(&mut self, (keyword, name, text): (&[u8], &'p [u8], &'p [u8]), request: &mut Vec<u8>) {
-        if name != self.name {
-            std::mem::replace(self, Family { name, ..Family::default() }).write(request);
-        }
-        match keyword {
-            b"TYPE" => self.kind = MetricType::from_name(text),
-            b"HELP" => self.help = text,
-            _ => self.unit = text,
-        }
-    }
-
-    fn write(&self, request: &mut Vec<u8>) {
-        let [name, help, unit] = [self.name, self.help, self.unit].map(String::from_utf8_lossy);
-        let help = if help.contains('\\') { exposition::unescaped(&help).into() } else { help };
-        if !name.is_empty() {
-            push_metadata(&WrittenMetadata { name: &name, kind: self.kind, help: &help, unit: &unit }, request);
-        }
-    }
+fn millis(span: Duration) -> i64 {
+    i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
 /// Adds the labels of the target. Unless the page's labels are honoured, those in the way get the prefix `exported_`.

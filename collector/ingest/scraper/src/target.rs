@@ -3,6 +3,7 @@
 use crate::Labels;
 use crate::config::{JobSettings, duration_of};
 use crate::relabel::relabel;
+use crate::secrets::{HIDDEN, Hide, hide_in_address, hide_in_labels, is_secret_name};
 use basics::Timestamp;
 use parking_lot::Mutex;
 use service::config::ConfigDuration;
@@ -18,11 +19,14 @@ const TIMEOUT: &str = "__scrape_timeout__";
 #[derive(Debug)]
 pub(crate) struct Target {
     pub(crate) job: Arc<JobSettings>,
-    /// The labels before relabelling.
+    /// The labels before relabelling, without secrets.
     pub(crate) discovered: Labels,
-    /// The labels that its series get.
+    /// The labels that its series get, without secrets.
     pub(crate) labels: Labels,
+    pub(crate) has_hidden_labels: bool,
+    /// Only for requests, since it may hold secrets.
     pub(crate) url: Url,
+    pub(crate) shown_url: String,
     pub(crate) interval: Duration,
     pub(crate) timeout: Duration,
     /// `None` until its first scrape has ended.
@@ -63,10 +67,24 @@ impl Target {
         let address = labels.get("__address__").cloned().unwrap_or_default();
         labels.entry("instance".to_owned()).or_insert(address);
         labels.retain(|name, _| !name.starts_with("__"));
+
+        let params: Vec<(String, String)> = url.query_pairs().into_owned().collect();
+        let addresses = [discovered.get("__address__").map_or("", String::as_str)];
+        let secrets: Vec<&str> =
+            params.iter().filter(|(name, _)| is_secret_name(name)).map(|(_, value)| &**value).collect();
+        let has_hidden_labels = hide_in_labels(&mut labels, &addresses, &secrets);
+        let is_hidden = |name: &str, value: &str| {
+            is_secret_name(name)
+                || !labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets))
+        };
+        let hidden: Vec<&str> =
+            params.iter().filter(|(name, value)| is_hidden(name, value)).map(|(_, value)| &**value).collect();
         Ok(Some(Target {
             job,
-            discovered,
+            discovered: shown_labels(discovered, &hidden),
+            shown_url: shown_url(&url, &hidden),
             labels,
+            has_hidden_labels,
             url,
             interval,
             timeout: timeout.min(interval),
@@ -78,6 +96,32 @@ impl Target {
     pub(crate) fn identity(&self) -> String {
         format!("{:?}", (&self.job.name, self.url.as_str(), &self.labels, self.interval, self.timeout))
     }
+}
+
+/// A URL without the `hidden` values of its parameters.
+fn shown_url(url: &Url, hidden: &[&str]) -> String {
+    // A query that was written into `metrics_path` is sent as a part of the path.
+    let path = hide_in_address(&url.path().replace("%3F", "?"), Hide::All);
+    let mut shown = format!("{}{path}", url.origin().ascii_serialization());
+    for (index, (name, value)) in url.query_pairs().enumerate() {
+        let value =
+            if hidden.contains(&&*value) { HIDDEN.to_owned() } else { hide_in_address(&value, Hide::NamedLikeSecrets) };
+        shown.push_str(&format!("{}{name}={value}", if index == 0 { '?' } else { '&' }));
+    }
+    shown
+}
+
+/// Discovered labels without parameters, and without the `hidden` values that rules have made parameters of.
+fn shown_labels(mut discovered: Labels, hidden: &[&str]) -> Labels {
+    for (name, value) in &mut discovered {
+        let is_secret = name.starts_with(PARAM) || (name.starts_with("__") && is_secret_name(name));
+        if is_secret || (name != "__address__" && hidden.contains(&value.as_str())) {
+            HIDDEN.clone_into(value);
+        } else {
+            *value = hide_in_address(value, Hide::All);
+        }
+    }
+    discovered
 }
 
 fn url_of(labels: &Labels, job: &JobSettings) -> Result<Url, String> {

@@ -1,6 +1,7 @@
 use super::*;
 use crate::config::tests::settings_of;
 use basics::MemoryBudget;
+use model::STALE;
 use std::sync::Arc;
 
 const NOW_MS: i64 = 1_800_000_000_000;
@@ -9,23 +10,31 @@ struct Exporter {
     cache: SeriesCache,
     job: Arc<JobSettings>,
     budget: MemoryBudget,
+    now_ms: i64,
+    is_overloaded: bool,
 }
 
 impl Exporter {
     fn of(keys: &str) -> Exporter {
-        let budget = MemoryBudget::new(4_096);
+        let budget = MemoryBudget::new(20_000);
         Exporter {
             cache: SeriesCache::new(7, budget.try_reserve(0).unwrap()),
             job: settings_of(&format!("{{job_name: a, {keys}}}")),
             budget,
+            now_ms: NOW_MS,
+            is_overloaded: false,
         }
     }
 
     /// The error, if any, and each sample as the names and values of its labels, its value and its own time.
     fn scrape(&mut self, page: &str) -> Vec<String> {
         let (mut out, target) = (Scraped::default(), Labels::from([("job".to_owned(), "J".to_owned())]));
-        let read = self.cache.read((page.as_bytes(), Syntax::Text), NOW_MS, (&self.job, &target), &mut out);
-        self.cache.end_round(NOW_MS, &mut out.samples);
+        let read = self.cache.read((page.as_bytes(), Syntax::Text), self.now_ms, (&self.job, &target), &mut out);
+        self.cache.end_round(self.now_ms, &out.samples);
+        for series in 0..self.cache.len() {
+            let marker = |time_ms| Sample { series, time_ms, value: STALE, exemplar: None, has_own_time: false };
+            out.samples.extend(self.cache.ended_ms(series).map(marker));
+        }
         let shown = |sample: &Sample| {
             let labels = String::from_utf8_lossy(self.cache.labels(sample.series)).replace(char::is_control, " ");
             let labels = labels.split_whitespace().filter(|word| *word != NAME_LABEL).collect::<Vec<_>>().join(" ");
@@ -36,7 +45,10 @@ impl Exporter {
             format!("{}={value}{time}", labels.replace(" job J", ""))
         };
         let lines = read.err().into_iter().chain(out.samples.iter().map(shown)).collect();
-        self.cache.forget_ended();
+        if !self.is_overloaded {
+            self.cache.note_stored(0..usize::MAX);
+        }
+        self.cache.forget_ended(out);
         lines
     }
 }
@@ -83,6 +95,18 @@ fn limits_count_what_relabelling_keeps() {
     );
     assert_eq!(exporter.scrape("go_a 1\ngo_b 1\na 1"), ["a=1"]);
     assert_eq!(exporter.scrape("a 1\nb 1"), ["the page has 2 samples, more than sample_limit", "a=stale"]);
-    let many: String = (0..100).map(|number| format!("a{number} 1\n")).collect();
-    assert!(Exporter::of("").scrape(&many).concat().ends_with(NO_MEMORY));
+    let many: String = (0..1_000).map(|number| format!("a{number} 1\n")).collect();
+    assert!(Exporter::of("").scrape(&many).concat().ends_with(&String::from(NoMemory)));
+}
+
+#[test]
+fn a_refused_marker_is_sent_again_with_its_own_time_for_a_while() {
+    let mut exporter = Exporter::of("");
+    exporter.scrape("a 1\nb 2");
+    exporter.is_overloaded = true;
+    assert_eq!(exporter.scrape(""), ["a=stale", "b=stale"]);
+    exporter.now_ms += 5;
+    assert_eq!(exporter.scrape("b 3"), ["b=3 at 5", "a=stale", "b=stale"]);
+    exporter.now_ms += millis(MARKERS_KEPT_FOR);
+    assert_eq!(exporter.scrape("b 4"), ["b=4 at 600005"]);
 }

@@ -1,0 +1,86 @@
+//! Hides the secrets that the URL of a target may hold: user and password, and the values of parameters.
+//!
+//! Labels identify series, so they lose only user, password and parameters that are named like a secret. The list of targets and
+//! errors hide every parameter that the labels do not show anyway.
+
+use crate::Labels;
+
+/// What is shown in the place of a secret.
+pub(crate) const HIDDEN: &str = "<secret>";
+
+/// A name that contains one of these is that of a secret.
+const SECRET_STEMS: [&str; 9] =
+    ["token", "secret", "passw", "credential", "signature", "apikey", "accesskey", "authorization", "community"];
+/// So is one that has one of these as a word.
+const SECRET_WORDS: [&str; 9] = ["key", "pass", "pw", "pwd", "sig", "jwt", "auth", "bearer", "session"];
+
+/// Which values of a query are hidden.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Hide {
+    All,
+    NamedLikeSecrets,
+}
+
+/// Whether the name of a parameter suggests that its value is a secret.
+pub(crate) fn is_secret_name(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    SECRET_STEMS.iter().any(|stem| name.contains(stem))
+        || name.split(|letter: char| !letter.is_ascii_alphabetic()).any(|word| SECRET_WORDS.contains(&word))
+}
+
+/// An address, a URL or a path without its user and password, and without values of its query.
+pub(crate) fn hide_in_address(address: &str, hide: Hide) -> String {
+    let start = address.find("://").filter(|at| !address[..*at].contains(['/', '?', '@'])).map_or(0, |at| at + 3);
+    let (scheme, mut rest) = address.split_at(start);
+    let mut shown = scheme.to_owned();
+    if let Some(at) = end_of_user_info(rest) {
+        shown.push_str(HIDDEN);
+        rest = &rest[at..];
+    }
+    let Some((path, query)) = rest.split_once('?') else { return shown + rest };
+    let hide_parameter = |parameter: &str| match parameter.split_once('=') {
+        Some((name, _)) if hide == Hide::All || is_secret_name(name) => format!("{name}={HIDDEN}"),
+        // A proxy or a prober may get a whole URL as a parameter.
+        Some((name, value)) if value.contains("://") => format!("{name}={}", hide_in_user_info(value)),
+        None if hide == Hide::All => HIDDEN.to_owned(),
+        Some(_) | None => parameter.to_owned(),
+    };
+    format!("{shown}{path}?{}", query.split('&').map(hide_parameter).collect::<Vec<_>>().join("&"))
+}
+
+/// Hides the secrets in the labels of a target's series, and returns whether there were any. `addresses` are the values that are
+/// known to be addresses, and `secrets` those of parameters that are named like a secret.
+pub(crate) fn hide_in_labels(labels: &mut Labels, addresses: &[&str], secrets: &[&str]) -> bool {
+    let mut has_secret = false;
+    for (name, value) in labels {
+        let shown = if secrets.contains(&value.as_str()) {
+            HIDDEN.to_owned()
+        } else if name == "instance" || value.contains("://") || addresses.contains(&value.as_str()) {
+            hide_in_address(value, Hide::NamedLikeSecrets)
+        } else {
+            continue;
+        };
+        has_secret |= shown != *value;
+        *value = shown;
+    }
+    has_secret
+}
+
+fn hide_in_user_info(url: &str) -> String {
+    match url.split_once("://").and_then(|(scheme, rest)| Some((scheme, &rest[end_of_user_info(rest)?..]))) {
+        Some((scheme, host)) => format!("{scheme}://{HIDDEN}{host}"),
+        None => url.to_owned(),
+    }
+}
+
+/// The position of the `@` after user and password, in an address without a scheme.
+fn end_of_user_info(address: &str) -> Option<usize> {
+    let authority = &address[..address.find(['/', '?']).unwrap_or(address.len())];
+    // What follows a colon and is no port is a password, which may have a slash that nobody has escaped.
+    let after_colon = authority.rsplit_once(':').map_or("", |(_, after)| after);
+    let is_cut_in_password = !after_colon.ends_with(']') && !after_colon.bytes().all(|byte| byte.is_ascii_digit());
+    authority.rfind('@').or_else(|| if is_cut_in_password { address.rfind('@') } else { None })
+}
+
+#[cfg(test)]
+mod tests;
