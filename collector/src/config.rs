@@ -180,10 +180,13 @@ pub struct MetricsConfig {
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
     /// Resource attributes to add as labels to every OTLP series, such as `service.name`, which OpenTelemetry
-    /// dashboards filter by. Other attributes appear only in `target_info`. Keep the environment in the list, so that
-    /// the series of staging and production stay apart.
+    /// dashboards filter by. Attributes that tell resources apart are labels without being listed here.
     #[schemars(length(max = 64))]
     pub resource_labels: Vec<String>,
+    /// Resource attributes that appear only in `target_info`, such as an id of your own that changes at each restart.
+    /// Resources that differ in nothing else write the same series.
+    #[schemars(length(max = 64))]
+    pub resource_labels_excluded: Vec<String>,
     /// How long to keep samples. Older samples are rejected on arrival.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
@@ -261,6 +264,7 @@ impl Default for MetricsConfig {
         MetricsConfig {
             series: LiveSeriesSettings::default().series_max,
             resource_labels: model::ENVIRONMENT_KEYS.map(String::from).into(),
+            resource_labels_excluded: Vec::new(),
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_rules: Vec::new(),
             retention_bytes: None,
@@ -294,10 +298,16 @@ impl CollectorConfig {
             let message = format!("{} is not a multiple of the page size", self.wal.segment_size);
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
-        for (index, key) in self.metrics.resource_labels.iter().enumerate().filter(|(_, key)| key.contains('*')) {
-            let allowed = "the full name of each attribute, such as [service.name, k8s.namespace.name]";
-            let message = format!("{key:?} is a pattern, and patterns are not supported here");
-            check.refuse(&[&format!("collector.metrics.resource_labels[{index}]")], message, allowed);
+        let lists = [
+            ("resource_labels", &self.metrics.resource_labels),
+            ("resource_labels_excluded", &self.metrics.resource_labels_excluded),
+        ];
+        for (list, keys) in lists {
+            for (index, key) in keys.iter().enumerate().filter(|(_, key)| key.contains('*')) {
+                let allowed = "the full name of each attribute, such as [service.name, k8s.namespace.name]";
+                let message = format!("{key:?} is a pattern, and patterns are not supported here");
+                check.refuse(&[&format!("collector.metrics.{list}[{index}]")], message, allowed);
+            }
         }
         self.bridges.check(check);
         self.bucket.iter().for_each(|bucket| bucket.check(check));
@@ -359,6 +369,12 @@ impl CollectorConfig {
             metrics: LiveSeriesSettings {
                 series_max: self.metrics.series,
                 resource_labels: self.metrics.resource_labels.iter().map(|key| key.as_str().into()).collect(),
+                resource_labels_excluded: self
+                    .metrics
+                    .resource_labels_excluded
+                    .iter()
+                    .map(|key| key.as_str().into())
+                    .collect(),
             },
             rules: self.rules.settings(),
             forward: self.forward.iter().map(ForwardConfig::settings).collect(),

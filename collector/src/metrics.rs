@@ -91,6 +91,8 @@ pub enum Metric {
     FleetLeftOutPoints,
     /// Fleet: points that show two writers of one series.
     FleetFurtherWriterPoints,
+    /// Fleet: points that show two resources in one series.
+    FleetCollidingPoints,
     /// Fleet: records that were counted as `(other)`.
     FleetOtherRecords,
     /// Records stored in ClickHouse.
@@ -133,7 +135,7 @@ pub enum Metric {
 
 impl Metric {
     /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 54] = [
+    pub const ALL: [Metric; 55] = [
         Metric::ReceivedRecords,
         Metric::StoredRecords,
         Metric::RejectedRecords,
@@ -169,6 +171,7 @@ impl Metric {
         Metric::FleetMemoryBytes,
         Metric::FleetLeftOutPoints,
         Metric::FleetFurtherWriterPoints,
+        Metric::FleetCollidingPoints,
         Metric::FleetOtherRecords,
         Metric::ClickHouseRecords,
         Metric::ClickHouseFailures,
@@ -346,6 +349,12 @@ impl Metric {
                 "outrigger_fleet_further_writer_points_total",
                 "Points that a second process wrote to the same series, stored separately with the label \
                  outrigger_writer. Set service.instance.id.",
+                &[],
+            ),
+            Metric::FleetCollidingPoints => MetricDef::counter(
+                "outrigger_fleet_colliding_points_total",
+                "Points that were written to a series of another resource, because the two differ only in attributes \
+                 that are not labels. outrigger doctor names the attributes.",
                 &[],
             ),
             Metric::FleetOtherRecords => MetricDef::counter(
@@ -607,6 +616,7 @@ fn read_fleet(samples: &mut Samples, metrics: &MetricComponents) {
     set(samples, Metric::FleetLeftOutPoints, &["limit"], stats.over_limit);
     set(samples, Metric::FleetLeftOutPoints, &["conflict"], stats.conflicting);
     set(samples, Metric::FleetFurtherWriterPoints, &[], stats.further_writer_points);
+    set(samples, Metric::FleetCollidingPoints, &[], stats.colliding_points);
     set(samples, Metric::FleetOtherRecords, &[], stats.overflowed);
 }
 

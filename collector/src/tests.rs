@@ -19,6 +19,7 @@ mod otlp_refusals;
 mod pace;
 mod prometheus;
 mod refused_requests;
+mod resources;
 mod restart;
 mod saved_views;
 mod series_limits;

@@ -94,3 +94,33 @@ async fn counters_and_histograms_have_the_same_rates_in_any_order_and_at_any_del
         collector.save_metrics();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deltas_without_start_times_have_the_same_rates_in_any_order() {
+    let collector = Harness::start();
+    let start_ms = (now_ms() / 1_000 - 600) * 1_000;
+    for (order, numbers) in ORDERS {
+        for number in numbers {
+            let time_ms = start_ms + 30_000 * i64::try_from(number + 1).unwrap();
+            let attributes = json!([{ "key": "order", "value": { "stringValue": order } }]);
+            let point = json!({ "asInt": GROWTH[number], "timeUnixNano": format!("{time_ms}000000"), "attributes": attributes });
+            let sum = json!({ "aggregationTemporality": 1, "isMonotonic": true, "dataPoints": [point] });
+            let scope = json!({ "metrics": [{ "name": "orders", "sum": sum }] });
+            let body = json!({ "resourceMetrics": [{ "scopeMetrics": [scope] }] });
+            let response = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body.to_string())).await;
+            assert_eq!(response.status.as_u16(), 200);
+        }
+    }
+    for place in ["memory", "parts"] {
+        collector.wait_until_stored().await;
+        for query in ["rate(orders_total{order='#'}[90s])", "increase(orders_total{order='#'}[10m])"] {
+            let punctual = values(&collector, &query.replace('#', "punctual"), start_ms).await;
+            assert_eq!(punctual.len(), 8);
+            for (order, _) in ORDERS {
+                let query = query.replace('#', order);
+                assert_eq!(values(&collector, &query, start_ms).await, punctual, "{query} in {place}");
+            }
+        }
+        collector.save_metrics();
+    }
+}

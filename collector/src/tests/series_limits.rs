@@ -86,9 +86,7 @@ async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
         let small = Harness::open(Setup { memory_bytes: SMALL_BYTES, ..collector.stop() });
         assert_eq!(stored_and_dropped(&small).await, (6_000, 0), "{form:?}");
         assert!(small.components.metrics.history.head_stats().bytes < SMALL_BYTES / 2, "{form:?}");
-        if !matches!(form, Form::Delta) {
-            assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2, "{form:?}");
-        }
+        assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2, "{form:?}");
         small.save_metrics();
         let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
         assert_eq!(form.total(&large).await, if matches!(form, Form::Delta) { 6_000 } else { 5_000 }, "{form:?}");
@@ -159,4 +157,74 @@ async fn a_delta_that_is_reported_as_dropped_is_in_no_total() {
     assert_eq!(Form::Delta.send(&collector, 0..10, now_ms()).await, 0);
     collector.wait_until_stored().await;
     assert_eq!(Form::Delta.total(&collector).await, 10);
+}
+
+/// Sends a point of the counter `c_total` for each id, and for every tenth one of the histogram `h`. `temporality` is 1 for deltas
+/// and 2 for totals.
+async fn send_counts(collector: &Harness, ids: Range<u32>, temporality: u8, value: i64, times_ms: Range<i64>) {
+    let point = |id: u32, field: &str| {
+        json!({
+            field: value,
+            "startTimeUnixNano": format!("{}000000", times_ms.start),
+            "timeUnixNano": format!("{}000000", times_ms.end),
+            "attributes": [{ "key": "id", "value": { "intValue": id } }],
+        })
+    };
+    let points: Vec<Value> = ids.clone().map(|id| point(id, "asInt")).collect();
+    let sum = json!({ "aggregationTemporality": temporality, "isMonotonic": true, "dataPoints": points });
+    let points: Vec<Value> = ids.step_by(10).map(|id| point(id, "count")).collect();
+    let histogram = json!({ "aggregationTemporality": temporality, "dataPoints": points });
+    let metrics = json!([{ "name": "c", "sum": sum }, { "name": "h", "histogram": histogram }]);
+    let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] });
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body.to_string())).await;
+    assert_eq!((response.status.as_u16(), response.json()), (200, json!({})));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replay_with_a_lower_limit_gives_no_reset_to_a_counter_that_moves_its_start() {
+    let collector = Harness::start();
+    let first_ms = now_ms() - 100_000;
+    for round in 0..4 {
+        let start_ms = first_ms + 10_000 * round;
+        send_counts(&collector, 0..50, 2, 100 + round, start_ms..start_ms + 10_000).await;
+        if round == 1 {
+            collector.wait_until_stored().await;
+            collector.save_metrics();
+        }
+    }
+    let collector = Harness::open(with_series_max(10, collector.stop()));
+    collector.wait_until_stored().await;
+    assert_eq!(ask(&collector, "sum(c_total)").await[0]["value"][1], "5150");
+    assert_eq!(ask(&collector, "sum(resets(c_total[5m]))").await[0]["value"][1], "0");
+    assert_eq!(ask(&collector, "sum(resets(h_count[5m]))").await[0]["value"][1], "0");
+}
+
+mod suite_proofs {
+    use super::*;
+    use pipeline::IngestSettings;
+    use std::time::Duration;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn totals_of_deltas_keep_to_a_smaller_budget_and_lose_no_increase() {
+        let collector = Harness::start();
+        let first_ms = now_ms() - 100_000;
+        // The third round is late.
+        for round in [0, 2, 1] {
+            let start_ms = first_ms + 10_000 * round;
+            for first in (0..5_000).step_by(2_500) {
+                send_counts(&collector, first..first + 2_500, 1, 1 + round, start_ms..start_ms + 10_000).await;
+            }
+        }
+        // Each request needs more than the whole budget.
+        let ingest = IngestSettings { replay_memory_wait: Duration::ZERO, ..IngestSettings::default() };
+        let small = Harness::open(Setup { memory_bytes: SMALL_BYTES, ingest, ..collector.stop() });
+        assert_eq!(stored_and_dropped(&small).await, (16_500, 0));
+        assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2);
+        small.save_metrics();
+        let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
+        send_counts(&large, 0..5_000, 1, 4, first_ms + 30_000..first_ms + 40_000).await;
+        large.wait_until_stored().await;
+        assert_eq!(ask(&large, "sum(increase(c_total[5m] anchored))").await[0]["value"][1], "50000");
+        assert_eq!(ask(&large, "sum(increase(h_count[5m] anchored))").await[0]["value"][1], "5000");
+    }
 }

@@ -267,7 +267,8 @@ impl Scrape {
     /// Writes the series that were not sent: information about the sources, and the culprit at the limit of series.
     fn write_end(&self, table: &Table, writer: &mut dyn FamilyWriter) {
         let oldest = self.now.saturating_sub(STALE_AFTER);
-        let is_known = |source: &&Source| source.seen >= oldest && !source.labels.is_empty() && !source.info.is_empty();
+        let has_labels = |source: &Source| !source.labels.is_empty() || !source.identity.is_empty();
+        let is_known = |source: &&Source| source.seen >= oldest && has_labels(source) && !source.info.is_empty();
         let sources = table.sources.iter().map(|(_, source)| source).filter(is_known);
         let sources: Vec<&Source> = sources.filter(|source| self.is_in_environment(&source.info)).collect();
         if !sources.is_empty() {

@@ -5,11 +5,12 @@ mod replay;
 
 use crate::calls::SpanLookup;
 use crate::collector_label::with_label;
+use crate::collisions::Collision;
 use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
-use crate::table::{Culprit, Family, Table};
+use crate::table::{Culprit, Family, LabelChoice, Table};
 use crate::writers::TwoWriters;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
 use codecs::remote_write::{MetricType, WrittenMetadata};
@@ -24,13 +25,15 @@ use std::sync::{Arc, OnceLock};
 pub struct LiveSeriesSettings {
     /// Most series of a tenant.
     pub series_max: u32,
-    /// The attributes of resources that become labels of each series sent by OTLP.
+    /// The attributes of resources that become labels of each series sent by OTLP, besides those that tell resources apart.
     pub resource_labels: Vec<Box<str>>,
+    /// The attributes that do not become labels, although they would by default.
+    pub resource_labels_excluded: Vec<Box<str>>,
 }
 
 impl Default for LiveSeriesSettings {
     fn default() -> Self {
-        LiveSeriesSettings { series_max: SERIES_MAX, resource_labels: Vec::new() }
+        LiveSeriesSettings { series_max: SERIES_MAX, resource_labels: Vec::new(), resource_labels_excluded: Vec::new() }
     }
 }
 
@@ -81,6 +84,8 @@ pub struct LiveSeriesStats {
     pub conflicting: u64,
     /// Points whose start time showed that they come from a further writer of their series.
     pub further_writer_points: u64,
+    /// Points that were written to a series that another resource writes too.
+    pub colliding_points: u64,
     /// Spans, calls and log records that were counted as [`OTHER`](crate::OTHER).
     pub overflowed: u64,
 }
@@ -173,8 +178,9 @@ impl LiveSeries {
         batch: DecodedMetrics,
         sink: Option<&mut dyn SeriesSink>,
     ) -> Vec<usize> {
-        let labels = (&*self.settings.resource_labels, self.collector.get());
-        self.change(&self.table(tenant), |table| table.take(batch, labels, received, sink))
+        let choice =
+            LabelChoice { included: &self.settings.resource_labels, excluded: &self.settings.resource_labels_excluded };
+        self.change(&self.table(tenant), |table| table.take(batch, choice, self.collector.get(), received, sink))
     }
 
     /// How many series any tenant may still add. It never waits for a writer.
@@ -383,6 +389,11 @@ impl LiveSeries {
         self.tables().into_iter().flat_map(news).collect()
     }
 
+    /// The jobs of a tenant in which different resources have recently written the same series.
+    pub fn collisions(&self, tenant: TenantId) -> Vec<Collision> {
+        self.table(tenant).lock().collisions.by_job.values().cloned().collect()
+    }
+
     /// The largest metric of a tenant, while its new series are being left out.
     pub fn limit_reached(&self, tenant: TenantId) -> Option<LimitReached> {
         let Culprit { metric, label, values } = self.table(tenant).lock().culprit.clone()?;
@@ -399,6 +410,7 @@ impl LiveSeries {
             stats.over_limit += table.left_out.over_limit;
             stats.conflicting += table.left_out.conflicting;
             stats.further_writer_points += table.writers.points;
+            stats.colliding_points += table.collisions.points;
             stats.overflowed += table.counting.shares.overflowed;
         }
         stats

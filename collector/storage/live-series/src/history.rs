@@ -163,6 +163,19 @@ impl Recorded {
     }
 }
 
+/// Ends the series of a value that was restored, whose numbers in the history are not known.
+pub(crate) fn record_end(named: &SeriesName<'_>, value: &SeriesValue, time_ms: i64, sink: &mut dyn SeriesSink) {
+    let mut end = |labels: LabelSet| {
+        if let Some(number) = sink.series(&labels) {
+            sink.append(number, time_ms, STALE);
+        }
+    };
+    if matches!(value, SeriesValue::Native(_)) {
+        end(named.whole_labels());
+    }
+    each_sample(value, &mut |sample| end(named.labels_of(&sample)));
+}
+
 /// Appends a sample, and asks for the number of its series again if the store does not know it.
 #[inline]
 fn append(
@@ -193,7 +206,11 @@ pub(crate) enum Taken {
         zero_at_ms: Option<i64>,
     },
     /// It is this delta, which was added to the value and is older.
-    LateDelta(SeriesValue),
+    LateDelta {
+        step: SeriesValue,
+        /// It is older than all others, and the first total had no start at which it was 0.
+        is_new_beginning: bool,
+    },
     Native(NativePoint),
 }
 
@@ -225,7 +242,11 @@ pub(crate) fn record_point(
             series.recorded.record(&named, &series.value, time_ms, sink);
             (&series.recorded, Some(&series.value))
         }
-        Taken::LateDelta(step) => {
+        Taken::LateDelta { step, is_new_beginning } => {
+            // Without a 0, a query would take the first stored total for what was there before all late deltas.
+            if *is_new_beginning {
+                series.recorded.record(&named, &series.value.at_zero(), time_ms, sink);
+            }
             let total_ms = PointTimes { time: series.time, ..times }.interval().time_ms;
             series.recorded.record(&named, &series.value, total_ms, sink);
             series.recorded.record_late_delta(&named, step, (times.interval(), total_ms), sink);
@@ -263,17 +284,18 @@ impl Table {
     pub(crate) fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
         let oldest = now.saturating_sub(STALE_AFTER);
         for (_, source) in self.sources.iter_mut() {
-            let mut record = |labels: &str, value: f64| {
+            let mut record = |labels: &str, value: f64, time_ms: i64| {
                 let named = SeriesName { family: "target_info", source: &source.labels, labels };
-                Recorded::default().record(&named, &SeriesValue::Number(value, None), millis(now), sink);
+                Recorded::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
             };
             let replaced = std::mem::take(&mut source.replaced);
             self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
             if !replaced.is_empty() && replaced != source.info {
-                record(&replaced, STALE);
+                // Another source may continue the series of an undivided one, and its sample must not be overwritten.
+                record(&replaced, STALE, millis(now) - i64::from(source.is_undivided));
             }
             if source.seen >= oldest && !source.info.is_empty() {
-                record(&source.info, 1.0);
+                record(&source.info, 1.0, millis(now));
                 source.is_recorded = true;
             }
         }

@@ -7,12 +7,12 @@ use model::{AttributeRows, Value, ValueKind};
 use std::borrow::Cow;
 
 /// Labels that are being collected.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Labels {
     pairs: Vec<Label>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Label {
     name: String,
     /// The name of its attribute.
@@ -40,6 +40,22 @@ impl Labels {
     pub(crate) fn add_if_absent(&mut self, key: &str, value: &str) {
         let name = label_name(cut(key, LABEL_BYTES_MAX));
         if !self.pairs.iter().any(|label| Some(&label.name) == name.as_ref()) {
+            self.add(key, value.to_owned());
+        }
+    }
+
+    /// Adds an attribute that tells resources apart. Where its name is taken by another value, or by the labels of buckets and
+    /// quantiles, it gets the prefix `resource_`.
+    pub(crate) fn add_identifying(&mut self, key: &str, value: &str) {
+        let Some(name) = label_name(cut(key, LABEL_BYTES_MAX)) else { return };
+        let taken = self.pairs.iter().find(|label| label.name == name && !label.value.is_empty());
+        if taken.is_some_and(|label| label.value == value) {
+            return;
+        }
+        if taken.is_some() || matches!(&*name, "le" | "quantile") {
+            self.add(&format!("resource.{name}"), value.to_owned());
+        } else {
+            self.pairs.retain(|label| label.name != name);
             self.add(key, value.to_owned());
         }
     }

@@ -6,12 +6,14 @@
 //!
 //! Always true:
 //! - no two series of a scrape have the same name and labels, whatever senders call their metrics;
+//! - resources that differ in more than their description have different series (`table/identity.rs`). Where others write one
+//!   series, that is counted and named (`collisions.rs`);
 //! - a sum that is sent as deltas is accumulated, and its first delta counts: a scraper whose previous scrape was
 //!   before a series began sees it at 0 first;
 //! - an exponential histogram reaches the history as it was sent, as one series: a delta as a delta;
 //! - the output of [`LiveSeries::freeze`] and the write-ahead log after its position hold all that was acknowledged;
 //! - memory is bounded: beyond the limit new series are left out and counted, and the metric and label at fault are
-//!   named. A replay may exceed it, and then evicts series whose senders repeat their values (`fleet/replay.rs`).
+//!   named. A replay may exceed it, and then evicts series (`fleet/replay.rs`).
 //!
 //! Not here: history. Scrapers keep it, and so does the store behind a `model::SeriesSink`.
 //!
@@ -20,6 +22,7 @@
 mod bounds;
 mod calls;
 mod collector_label;
+mod collisions;
 mod counted;
 mod described;
 mod exposition;
@@ -39,6 +42,7 @@ mod table;
 mod writers;
 
 pub use calls::{SpanLookup, WantedSpans};
+pub use collisions::Collision;
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
 pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, PeerFamilies};

@@ -40,6 +40,19 @@ pub const METRIC_NAME_BYTES_MAX: usize = 1024;
 /// Most attributes of a resource in `target_info`; further ones are left out.
 pub const RESOURCE_LABELS_MAX: usize = 128;
 
+/// Most attributes of a resource that become labels by default. A digest of all stands for further ones.
+pub const IDENTIFYING_LABELS_MAX: usize = 24;
+
+/// Most variants of a resource that are remembered; a further one replaces the newest.
+pub const VARIANTS_MAX: usize = 8;
+
+/// Most attributes that are named as the difference between two resources that write one series.
+pub const DIFFERING_ATTRIBUTES_MAX: usize = 3;
+
+/// Most evicted series of a tenant that are remembered, at about 40 bytes each beside the budget. Further totals of deltas stay
+/// in the table.
+pub const EVICTED_MAX: usize = 1_000_000;
+
 /// Most exemplars of a series, one for each bucket, or for each doubling of a native histogram; further ones have none.
 pub const EXEMPLARS_MAX: usize = 64;
 

@@ -23,6 +23,8 @@ pub(crate) struct Series {
     pub(crate) source: u32,
     /// Its labels, without those of its source.
     pub(crate) labels: Box<str>,
+    /// The resource of its last point.
+    pub(crate) sender: Sender,
     /// When its last point came in.
     pub(crate) seen: Timestamp,
     /// The time of the newest point, in nanoseconds as sent.
@@ -45,6 +47,20 @@ pub(crate) struct Series {
     pub(crate) value: SeriesValue,
     /// Where its history goes.
     pub(crate) recorded: Recorded,
+}
+
+/// One variant of a resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Sender {
+    /// Number of the source that has the variant.
+    pub(crate) source: u32,
+    /// The hash of the variant.
+    pub(crate) variant: u64,
+}
+
+impl Sender {
+    /// That of a series without a point since the start of the process.
+    pub(crate) const NONE: Sender = Sender { source: u32::MAX, variant: 0 };
 }
 
 /// What is shown.
@@ -121,7 +137,7 @@ impl Series {
         // Only what is counted begins at 0; a gauge had no value before its first.
         let is_counted = matches!(kind, MetricKind::Counter(_) | MetricKind::Histogram(_));
         if temporality_of(kind) == Temporality::Delta {
-            return self.take_delta(value, times, Some(before).filter(|_| is_counted), bounds);
+            return self.take_delta(value, times, Some(before).filter(|_| is_counted), oldest_ms, bounds);
         }
         self.is_repeated = true;
         if times.time < self.time {
@@ -156,12 +172,13 @@ impl Series {
         Taken::Newest { zero_at_ms }
     }
 
-    /// Adds a delta to the total. `before` is the newest point of a counter or a histogram.
+    /// Adds a delta to the total. `before` is the newest point of a counter or a histogram, and `oldest_ms` the time of the oldest.
     fn take_delta(
         &mut self,
         value: PointValue,
         times: PointTimes,
         before: Option<Interval>,
+        oldest_ms: i64,
         bounds: &mut BoundsTable,
     ) -> Taken {
         let (point, born) = (times.interval(), self.born);
@@ -172,7 +189,10 @@ impl Series {
             before.is_some_and(|before| (before.time_ms + START_JITTER_MS..point.time_ms).contains(&point.start_ms));
         let step = (is_late || has_gap).then(|| value_of(value.clone(), SeriesValue::Ended, bounds));
         let taken = match step.filter(|step| form_of(step) == form_of(&self.value)) {
-            Some(step) if is_late => Some(Taken::LateDelta(step)),
+            Some(step) if is_late => {
+                let is_new_beginning = self.since_ms == 0 && point.time_ms < oldest_ms;
+                Some(Taken::LateDelta { step, is_new_beginning })
+            }
             Some(_) => Some(Taken::AfterGap(self.value.clone())),
             None => None,
         };

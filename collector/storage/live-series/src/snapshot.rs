@@ -10,9 +10,9 @@ pub(crate) use remote_sides::{read_remote, write_remote};
 use crate::counted::Tally;
 use crate::history::Recorded;
 use crate::native::Native;
-use crate::series::{Histogram, Series, SeriesValue};
+use crate::series::{Histogram, Sender, Series, SeriesValue};
 use crate::starts::StartWatch;
-use crate::table::{Family, FamilyKind, Source, Table};
+use crate::table::{EvictedSeries, Family, FamilyKind, Source, Table};
 use basics::{TenantId, Timestamp};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{Bucket, BucketLayout, HISTOGRAM_SCALES, NativeHistogram, SummaryPoint};
@@ -20,7 +20,9 @@ use std::collections::HashMap;
 use std::ops::Deref;
 
 const MAGIC: &[u8; 8] = b"OTRFLEET";
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
+/// This version has one source for each job and instance, and no evicted series.
+const UNDIVIDED_VERSION: u32 = 4;
 const CHECKSUM_BYTES: usize = 4;
 
 /// A value's kind in the file.
@@ -64,6 +66,7 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
         out.u64(source.seen.0.cast_unsigned());
         out.0.push(u8::from(source.is_recorded));
         out.text(&source.replaced);
+        out.text(&source.identity);
     }
     let places: HashMap<u32, usize> = sources.iter().enumerate().map(|(place, (number, _))| (*number, place)).collect();
     let series_of = |family: &Family| -> Vec<&Series> {
@@ -91,6 +94,13 @@ fn write_table(out: &mut SnapshotWriter, table: &Table) {
     }
     [table.counting.recorded, table.counting.received].into_iter().for_each(|time| out.u64(time.0.cast_unsigned()));
     calls::write(out, &table.counted.calls);
+    out.u64(table.evicted.seen.0.cast_unsigned());
+    out.count(table.evicted.series.len());
+    for (hash, series) in &table.evicted.series {
+        out.u64(*hash);
+        out.u64(series.time);
+        out.u64(series.total.to_bits());
+    }
 }
 
 fn write_series(out: &mut SnapshotWriter, series: &Series) {
@@ -185,7 +195,8 @@ pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotC
     const SHORT: &str = "it is truncated";
     let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
     let mut rest = SnapshotReader(content.strip_prefix(MAGIC).ok_or("it is not a snapshot of series")?);
-    if rest.u32().ok_or(SHORT)? != VERSION {
+    let version = rest.u32().ok_or(SHORT)?;
+    if version != VERSION && version != UNDIVIDED_VERSION {
         return Err("its version is not supported");
     }
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
@@ -196,7 +207,7 @@ pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotC
     while rest.u32().ok_or(SHORT)? != 0 {
         let tenant = TenantId(rest.u32().ok_or(SHORT)?);
         let mut table = Table::new(seed, series_max);
-        rest.table(&mut table).ok_or("one of its series cannot be read")?;
+        rest.table(&mut table, version).ok_or("one of its series cannot be read")?;
         table.find_writers();
         tables.push((tenant, table));
     }
@@ -243,11 +254,19 @@ impl<'a> SnapshotReader<'a> {
         std::str::from_utf8(text).ok().map(Box::from)
     }
 
-    fn table(&mut self, table: &mut Table) -> Option<()> {
+    fn table(&mut self, table: &mut Table, version: u32) -> Option<()> {
         let mut sources = Vec::new();
         for _ in 0..self.u32()? {
-            let source = Source::new(self.text()?, self.text()?, self.time()?);
-            sources.push(table.add_source(Source { is_recorded: self.byte()? != 0, replaced: self.text()?, ..source }));
+            let mut source = Source::new(self.text()?, Box::default(), Timestamp::MIN);
+            source.info = self.text()?;
+            source.seen = self.time()?;
+            source.is_recorded = self.byte()? != 0;
+            source.replaced = self.text()?;
+            source.is_undivided = version == UNDIVIDED_VERSION;
+            if !source.is_undivided {
+                source.identity = self.text()?;
+            }
+            sources.push(table.add_source(source));
         }
         for _ in 0..self.u32()? {
             let (name, unit, help) = (self.text()?, self.text()?, self.text()?);
@@ -261,6 +280,8 @@ impl<'a> SnapshotReader<'a> {
                 let series = self.series(number, source, table)?;
                 if table.has_capacity() || !series.is_repeated {
                     table.add_series(series);
+                } else {
+                    table.note_evicted(&series);
                 }
             }
         }
@@ -271,7 +292,16 @@ impl<'a> SnapshotReader<'a> {
         }
         (table.counting.recorded, table.counting.received) = (self.time()?, self.time()?);
         table.recount_shares();
-        calls::read(self, &mut table.counted.calls, table.seed, table.counting.received)
+        calls::read(self, &mut table.counted.calls, table.seed, table.counting.received)?;
+        if version == UNDIVIDED_VERSION {
+            return Some(());
+        }
+        table.evicted.seen = table.evicted.seen.max(self.time()?);
+        for _ in 0..self.u32()? {
+            let hash = self.u64()?;
+            table.evicted.series.insert(hash, EvictedSeries { time: self.u64()?, total: self.double()? });
+        }
+        Some(())
     }
 
     fn native(&mut self) -> Option<Native> {
@@ -337,6 +367,7 @@ impl<'a> SnapshotReader<'a> {
             family,
             source,
             labels,
+            sender: Sender::NONE,
             seen,
             time,
             start,

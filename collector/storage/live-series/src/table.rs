@@ -3,14 +3,20 @@
 //! A point finds its series by a hash of its stream, metric and attributes, exactly as sent. Only a point that was
 //! never seen in this form is translated into names and labels; it may then turn out to belong to an existing series.
 
+mod evicted;
+mod identity;
 mod slots;
 mod source;
+mod undivided;
 
+pub(crate) use evicted::{Evicted, EvictedSeries};
+pub(crate) use identity::LabelChoice;
 pub(crate) use slots::Slots;
 pub(crate) use source::Source;
 
 use crate::bounds::BoundsTable;
 use crate::collector_label::with_label;
+use crate::collisions::Collisions;
 use crate::counted::Counting;
 use crate::described::Described;
 use crate::exposition::ClassicRange;
@@ -22,12 +28,14 @@ use crate::limits::{
 };
 use crate::names::{Ending, metric_name};
 use crate::native::Growth;
-use crate::series::{PointTimes, Series, SeriesValue, temporality_of};
+use crate::series::{PointTimes, Sender, Series, SeriesValue, temporality_of};
 use crate::spans::SpanSeries;
 use crate::starts::StartWatch;
 use crate::writers::Writers;
 use basics::Timestamp;
+use identity::{Identity, Pairs};
 use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink, Temporality};
+use source::Variant;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::time::Duration;
@@ -42,7 +50,12 @@ pub(crate) struct Table {
     /// The family that each name of a sample belongs to: a histogram has several.
     sample_names: BTreeMap<Box<str>, u32>,
     pub(crate) sources: Slots<Source>,
+    /// The sources that series belong to, by their labels.
     pub(crate) source_numbers: BTreeMap<Box<str>, u32>,
+    /// The sources that have an identity besides their labels, by both.
+    identified_numbers: BTreeMap<(Box<str>, Box<str>), u32>,
+    /// The ordinal of the newest variant of a resource.
+    variant_count: u64,
     pub(crate) series: Slots<Series>,
     /// The slots of series, by the hash of a point as sent and by the hash of their labels.
     places: HashMap<u128, u32, BuildHasherDefault<PassThroughHasher>>,
@@ -65,6 +78,8 @@ pub(crate) struct Table {
     pub(crate) described: BTreeMap<Box<str>, Described>,
     pub(crate) left_out: LeftOut,
     pub(crate) writers: Writers,
+    pub(crate) collisions: Collisions,
+    pub(crate) evicted: Evicted,
     /// The largest metric, while new series are being refused.
     pub(crate) culprit: Option<Culprit>,
     /// Points over the limit at the last search for the culprit.
@@ -165,8 +180,25 @@ struct Stream {
     hash: u128,
     /// `None` when a limit prevented a new source.
     source: Option<u32>,
-    scope: std::sync::Arc<[(Box<str>, Box<str>)]>,
-    promoted: std::sync::Arc<[(Box<str>, Box<str>)]>,
+    sender: Sender,
+    scope: std::sync::Arc<Pairs>,
+    identity: std::sync::Arc<Identity>,
+}
+
+impl Stream {
+    /// The labels of a series besides those of its source, given those of its point.
+    fn series_labels(&self, mut labels: Labels, identifying: &[(Box<str>, Box<str>)]) -> Box<str> {
+        for (key, value) in &*self.scope {
+            labels.add(key, value.to_string());
+        }
+        for (key, value) in &self.identity.chosen {
+            labels.add_if_absent(key, value);
+        }
+        for (key, value) in identifying {
+            labels.add_identifying(key, value);
+        }
+        labels.beside_source().without(|name| matches!(name, "le" | "quantile")).into_text()
+    }
 }
 
 /// A hasher that passes a precomputed hash through.
@@ -203,6 +235,8 @@ impl Table {
             sample_names: BTreeMap::new(),
             sources: Slots::default(),
             source_numbers: BTreeMap::new(),
+            identified_numbers: BTreeMap::new(),
+            variant_count: 0,
             series: Slots::default(),
             places: HashMap::default(),
             streams: HashMap::default(),
@@ -216,6 +250,8 @@ impl Table {
             described: BTreeMap::new(),
             left_out: LeftOut::default(),
             writers: Writers::default(),
+            collisions: Collisions::default(),
+            evicted: Evicted::default(),
             culprit: None,
             looked_at: 0,
             counted: SpanSeries::default(),
@@ -226,16 +262,17 @@ impl Table {
         }
     }
 
-    /// Adds points. `promoted` names the attributes of resources that become labels; `collector` labels the sums of deltas.
+    /// Adds points. `collector` labels the sums of deltas.
     /// Returns the rows that were dropped at a limit.
     pub(crate) fn take(
         &mut self,
         batch: DecodedMetrics,
-        (promoted, collector): (&[Box<str>], Option<&std::sync::Arc<str>>),
+        choice: LabelChoice<'_>,
+        collector: Option<&std::sync::Arc<str>>,
         received: Timestamp,
         mut sink: Option<&mut dyn SeriesSink>,
     ) -> Vec<usize> {
-        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, promoted, received)).collect();
+        let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, choice, received)).collect();
         let heads: Vec<u128> =
             batch.metrics.iter().map(|head| self.head_hash(head, streams[head.stream as usize].hash)).collect();
         let keys: Vec<u64> = batch.attributes.keys.iter().map(|key| self.text_hash(key)).collect();
@@ -257,31 +294,37 @@ impl Table {
                 form.extend_from_slice(text);
             }
             let hash = xxh3_128_with_seed(&form, self.seed);
-            let place = match self.places.get(&hash) {
-                Some(place) => Some(*place),
-                None => {
-                    let head = &batch.metrics[metric];
-                    let stream = &streams[head.stream as usize];
-                    let mut labels = Labels::default();
-                    labels.add_entries(rows, row);
-                    self.place(head, stream, labels).inspect(|place| {
-                        self.places.insert(hash, *place);
-                    })
+            let head = &batch.metrics[metric];
+            let stream = &streams[head.stream as usize];
+            let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
+            let kind = head.kind;
+            let mut times = PointTimes { start, time, received, shown };
+            let mut place = self.places.get(&hash).copied();
+            if place.is_none() {
+                let mut labels = Labels::default();
+                labels.add_entries(rows, row);
+                let undivided = self.undivided_labels(stream, &labels);
+                place = self.place(head, stream, labels);
+                if let Some(place) = place {
+                    self.places.insert(hash, place);
+                    times = self.resume_evicted(place, kind, &value, times);
+                    if let Some((labels, sink)) = undivided.zip(sink.as_deref_mut()) {
+                        self.end_undivided(place, &labels, times, collector, sink);
+                    }
                 }
-            };
+            }
             own_exemplars.clear();
             let sent = std::iter::from_fn(|| exemplars.next_if(|(point, _)| *point as usize == row));
             // An exemplar without a trace leads nowhere.
             own_exemplars.extend(sent.map(|(_, exemplar)| *exemplar).filter(|exemplar| exemplar.trace_id != [0; 16]));
             let growth = self.growth();
-            let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
-            let (kind, times) = (batch.metrics[metric].kind, PointTimes { start, time, received, shown });
             let Some((place, times)) = place.and_then(|place| self.writer_of(place, (kind, &value), times)) else {
                 if std::mem::replace(&mut over_limit, self.left_out.over_limit) < self.left_out.over_limit {
                     dropped.push(row);
                 }
                 continue;
             };
+            self.note_sender(place, stream.sender, times);
             let Some(series) = self.series.get_mut(place) else { continue };
             let before = series.bytes();
             // A delta that the history refuses is reported as dropped, so it must not stay in the total.
@@ -339,7 +382,7 @@ impl Table {
     }
 
     /// The series that a point of a form never seen before belongs to.
-    fn place(&mut self, head: &MetricHead, stream: &Stream, mut labels: Labels) -> Option<u32> {
+    fn place(&mut self, head: &MetricHead, stream: &Stream, labels: Labels) -> Option<u32> {
         let (kind, ending) = match head.kind {
             MetricKind::Gauge => (FamilyKind::Gauge, Ending::Ratio),
             MetricKind::UpDownCounter(_) => (FamilyKind::Gauge, Ending::Unit),
@@ -353,11 +396,7 @@ impl Table {
             self.left_out.over_limit += 1;
             return None;
         };
-        for (key, value) in &*stream.scope {
-            labels.add(key, value.to_string());
-        }
-        stream.promoted.iter().for_each(|(key, value)| labels.add_if_absent(key, value));
-        let labels = labels.beside_source().without(|name| matches!(name, "le" | "quantile")).into_text();
+        let labels = stream.series_labels(labels, &stream.identity.identifying);
         let family = Family::new(name.into(), kind, unit.into(), cut(&head.description, HELP_BYTES_MAX).into());
         self.series_of(family, number, labels)
     }
@@ -389,6 +428,7 @@ impl Table {
             family,
             source,
             labels,
+            sender: Sender::NONE,
             seen: none,
             time: 0,
             start: 0,
@@ -466,35 +506,22 @@ impl Table {
         let oldest = now.saturating_sub(FORGET_AFTER);
         let idle = self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(place, _)| place);
         let old: Vec<u32> = idle.filter(|place| !self.writers.has_others(*place)).collect();
-        old.iter().for_each(|place| self.remove_series(*place));
+        for place in &old {
+            self.remove_series(*place);
+        }
         self.counted.repeats.expire(now);
         self.charge_recent_spans();
         self.writers.expire(now);
+        self.collisions.expire(now);
+        self.evicted.expire(oldest);
         self.remove_unused(old.len(), oldest);
         self.sweep_described(oldest);
     }
 
-    /// Evicts the newest series until the table is within `series_max` and `bytes_max`. Their samples are in the history, and their
-    /// senders repeat their values. Totals that are added up here always stay. Does nothing during a scrape.
-    pub(crate) fn shed(&mut self, bytes_max: u64) {
-        let is_over = |table: &Table| table.series.len() > table.series_max as usize || table.bytes > bytes_max;
-        if self.scrapes > 0 || !is_over(self) {
-            return;
-        }
-        let count = self.series.len();
-        let mut repeated = self.series.numbers_of(|series| series.is_repeated && series.tally.is_none());
-        repeated.retain(|place| !self.writers.has_others(*place));
-        while is_over(self)
-            && let Some(place) = repeated.pop()
-        {
-            self.remove_series(place);
-        }
-        self.remove_unused(count - self.series.len(), Timestamp::MAX);
-    }
-
-    fn remove_series(&mut self, place: u32) {
-        let bytes = self.series.remove(place).map_or(0, |series| SERIES_CHARGE_BYTES + series.bytes());
-        self.bytes = self.bytes.saturating_sub(bytes);
+    fn remove_series(&mut self, place: u32) -> Option<Series> {
+        let series = self.series.remove(place)?;
+        self.bytes = self.bytes.saturating_sub(SERIES_CHARGE_BYTES + series.bytes());
+        Some(series)
     }
 
     /// Removes what referred to the series that were just removed, and unused sources that were last seen before `oldest`.
@@ -515,7 +542,8 @@ impl Table {
             self.bytes = self.bytes.saturating_sub(removed);
         }
         self.sample_names.retain(|_, number| self.families.get(*number).is_some());
-        let in_use: HashSet<u32> = self.series.iter().map(|(_, series)| series.source).collect();
+        let in_use: HashSet<u32> =
+            self.series.iter().flat_map(|(_, series)| [series.source, series.sender.source]).collect();
         for number in self.sources.numbers_of(|source| source.seen < oldest) {
             if !in_use.contains(&number) {
                 let removed = self.sources.remove(number).map_or(0, |source| source.bytes());
@@ -523,6 +551,7 @@ impl Table {
             }
         }
         self.source_numbers.retain(|_, number| self.sources.get(*number).is_some());
+        self.identified_numbers.retain(|_, number| self.sources.get(*number).is_some());
         self.bounds.sweep();
     }
 
@@ -571,36 +600,65 @@ impl Table {
     }
 
     /// The resource and scope of a batch, usually cached from an earlier one.
-    fn stream(&mut self, stream: &model::Stream, promoted: &[Box<str>], received: Timestamp) -> Stream {
+    fn stream(&mut self, stream: &model::Stream, choice: LabelChoice<'_>, received: Timestamp) -> Stream {
         let form = source::form(stream);
         let hash = xxh3_128_with_seed(&form, self.seed);
         if let Some(known) = self.streams.get(&hash)
-            && let Some(source) = known.source.and_then(|source| self.sources.get_mut(source))
+            && let Some(source) = self.sources.get_mut(known.sender.source)
         {
-            source.seen = source.seen.max(received);
-            return known.clone();
-        }
-        let new = Source::of(stream, promoted, received);
-        let source = match self.source_numbers.get(&new.labels) {
-            Some(number) => {
-                if let Some(known) = self.sources.get_mut(*number) {
-                    let before = known.bytes();
-                    known.update(new);
-                    self.bytes = (self.bytes + known.bytes()).saturating_sub(before);
-                }
-                Some(*number)
+            let before = source.bytes();
+            if source.note_sent(known.sender.variant, received) {
+                self.bytes = (self.bytes + source.bytes()).saturating_sub(before);
+                return known.clone();
             }
+        }
+        let identity = Identity::new(stream, choice);
+        let source = match self.source_numbers.get(&identity.target) {
+            Some(number) => Some(*number),
             // A source without a series is useless, so sources have the same limit as series.
-            None if self.has_capacity_beside(self.sources.len()) => Some(self.add_source(new)),
+            None if self.has_capacity_beside(self.source_numbers.len()) => {
+                Some(self.add_source(Source::new(identity.target.clone(), Box::default(), received)))
+            }
             None => None,
         };
-        let (scope, promoted) = (source::scope_labels(stream).into(), source::promoted_labels(stream, promoted).into());
-        let found = Stream { hash, source, scope, promoted };
-        if source.is_some() {
+        self.variant_count += 1;
+        let variant = Variant::new(stream, choice.included, self.variant_count, received);
+        let sender = source.and_then(|source| self.add_variant(source, &identity, variant, received));
+        let scope = source::scope_labels(stream).into();
+        let found = Stream { hash, source, sender: sender.unwrap_or(Sender::NONE), scope, identity: identity.into() };
+        if sender.is_some() {
             self.stream_bytes += form.len();
             self.streams.insert(hash, found.clone());
         }
         found
+    }
+
+    /// Gives a variant to the source of its resource. `target` is the source of its series. `None` when a limit prevents a new
+    /// source; the resource then has no `target_info`.
+    fn add_variant(
+        &mut self,
+        target: u32,
+        identity: &Identity,
+        variant: Variant,
+        received: Timestamp,
+    ) -> Option<Sender> {
+        let key = (identity.target.clone(), identity.own_labels());
+        let number = if key.1.is_empty() {
+            target
+        } else if let Some(number) = self.identified_numbers.get(&key) {
+            *number
+        } else if self.has_capacity_beside(self.identified_numbers.len()) {
+            self.end_undivided_info(target);
+            self.add_source(Source::new(key.0, key.1, received))
+        } else {
+            return None;
+        };
+        let sender = Sender { source: number, variant: variant.hash };
+        let source = self.sources.get_mut(number)?;
+        let before = source.bytes();
+        source.add_variant(variant);
+        self.bytes = (self.bytes + source.bytes()).saturating_sub(before);
+        Some(sender)
     }
 
     /// The source of series that were not sent. It has no labels, so that the scraper's own labels apply.
@@ -613,9 +671,14 @@ impl Table {
 
     pub(crate) fn add_source(&mut self, source: Source) -> u32 {
         let labels = source.labels.clone();
+        let identity = source.identity.clone();
         self.bytes += source.bytes();
         let number = self.sources.insert(source);
-        self.source_numbers.insert(labels, number);
+        if identity.is_empty() {
+            self.source_numbers.insert(labels, number);
+        } else {
+            self.identified_numbers.insert((labels, identity), number);
+        }
         number
     }
 

@@ -319,7 +319,10 @@ fn a_source_without_a_name_is_the_job_of_its_workload() {
         let stream = Stream { resource, ..Stream::default() };
         fleet.send_from(stream, &[counter("sent", Temporality::Cumulative)], vec![point(0, PointValue::Int(5))]);
     }
-    assert_eq!(fleet.samples("sent"), ["sent_total{job=\"admin/cart\"} 5", "sent_total{job=\"shop/cart\"} 5"]);
+    let want = ["admin", "shop"].map(|name| {
+        format!(r#"sent_total{{job="{name}/cart",k8s_deployment_name="cart",k8s_namespace_name="{name}"}} 5"#)
+    });
+    assert_eq!(fleet.samples("sent"), want);
 }
 
 #[test]

@@ -62,6 +62,11 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
             "set service.instance.id to a unique value for each replica: \
              OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
         ),
+        Problem::CollidingResources => (
+            format!("resources write the same series although they differ in the attributes in braces: {name}"),
+            "give each process its own service.instance.id, or add the attribute that differs to \
+             collector.metrics.resource_labels, spelt as it is sent",
+        ),
         Problem::ForkedWorkers => (
             format!(
                 "{count} Python processes report the same memory usage: forked workers report that of their master"
@@ -95,6 +100,14 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
 pub fn series_limit(metrics: &LiveSeries, tenant: TenantId) -> Option<Advice> {
     let reached = metrics.limit_reached(tenant)?;
     Some(advice_for(Problem::SeriesLimit, "", reached.values, &format!("{}{{{}}}", reached.metric, reached.label)))
+}
+
+/// Returns advice for each job in which different resources write one series. Its `name` is a metric with the attributes that differ.
+pub fn collisions(metrics: &LiveSeries, tenant: TenantId) -> impl Iterator<Item = Advice> {
+    metrics.collisions(tenant).into_iter().take(ADVICE_SERVICES_MAX).map(|found| {
+        let name = format!("{}{{{}}}", found.metric, found.attributes.join(", "));
+        advice_for(Problem::CollidingResources, &found.job, 0, &name)
+    })
 }
 
 /// Returns advice for each service that has too many distinct names.

@@ -40,6 +40,7 @@ pub enum Problem {
     StatusBeforeFailure,
     FailedCountsAll,
     TwoWriters,
+    CollidingResources,
     ForkedWorkers,
     CompositeSampler,
     CoarseHistogram,

@@ -53,7 +53,8 @@ impl FamilyWriter for TextWriter {
             if self.format == Format::OpenMetrics { ("target", "info") } else { ("target_info", "gauge") };
         numbers::push(&mut self.out, format_args!("# HELP {name} {TARGET_HELP}\n# TYPE {name} {kind}\n"));
         for source in sources {
-            numbers::push(&mut self.out, format_args!("target_info{{{},{}}} 1\n", source.labels, source.info));
+            let comma = if source.labels.is_empty() { "" } else { "," };
+            numbers::push(&mut self.out, format_args!("target_info{{{}{comma}{}}} 1\n", source.labels, source.info));
         }
     }
 

@@ -1,5 +1,6 @@
 //! What a store of the history is given.
 
+use crate::LiveSeriesSettings;
 use crate::tests::{Fleet, counter, head, point};
 use model::{HistogramPoint, MetricKind, PointValue, Stream, Temporality, Value, is_stale};
 use std::time::Duration;
@@ -149,4 +150,36 @@ fn target_info_follows_a_rollback() {
 #[test]
 fn target_info_ends_when_its_source_has_no_attributes_left() {
     check_target_info(&[&["a"], &[""], &[], &["b"]], &[("a", "1x--"), ("b", "---1")]);
+}
+
+/// The bytes are those of version 4, which has no identity for its sources and no evicted series.
+#[test]
+fn a_series_from_before_resources_had_labels_ends_when_its_successor_begins() {
+    let settings =
+        LiveSeriesSettings { resource_labels_excluded: vec!["shard".into()], ..LiveSeriesSettings::default() };
+    let before = Fleet::with(settings).of(("shard", "a"));
+    let heads = [head("depth", "", MetricKind::Gauge)];
+    before.send(&heads, vec![point(0, PointValue::Int(5))]);
+    before.record();
+    let mut bytes = before.snapshot().1;
+    bytes[8] = 4;
+    let info = br#"shard="a""#;
+    let identity_at = bytes.windows(info.len()).position(|window| window == info).unwrap() + info.len() + 13;
+    bytes.drain(identity_at..identity_at + 4);
+    bytes.truncate(bytes.len() - 20);
+    bytes.extend([0; 4]);
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+
+    let after = Fleet::new().of(("shard", "a"));
+    after.metrics.restore(&bytes).unwrap();
+    after.history.replace(before.history.take());
+    after.pass(Duration::from_secs(15));
+    after.send(&heads, vec![point(0, PointValue::Int(6))]);
+    after.record();
+    assert_eq!(after.samples("depth"), [r#"depth{job="shop",shard="a"} 6"#]);
+    assert_eq!(after.samples("target_info"), [r#"target_info{job="shop",shard="a"} 1"#]);
+    let history = after.history.borrow();
+    let ended = history.of("depth", ("shard", ""));
+    assert!(matches!(ended[..], [_, (15.0, value)] if is_stale(value)), "{ended:?}");
+    assert!(history.of("target_info", ("shard", "a")).ends_with(&[(15.0, 1.0)]));
 }

@@ -2891,6 +2891,7 @@ export interface components {
             /** @description The name of the job. */
             scrapePool: string;
             scrapeTimeout: string;
+            /** @description Without the values of parameters, unless a label has them too. */
             scrapeUrl: string;
         };
         AddedSilence: {
@@ -5086,7 +5087,7 @@ export interface components {
          * @description What is wrong.
          * @enum {string}
          */
-        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
+        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
              * Format: uint

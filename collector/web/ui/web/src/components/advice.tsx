@@ -51,6 +51,10 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     `여러 프로세스가 같은 시계열(예: ${name})에 쓰고 있어 게이지가 서로 덮어씁니다`,
     '레플리카마다 service.instance.id를 다르게 설정하세요: OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME',
   ],
+  colliding_resources: (_, name) => [
+    `중괄호 안의 속성이 서로 다른 리소스들이 같은 시계열에 쓰고 있습니다: ${name}`,
+    '프로세스마다 service.instance.id를 다르게 설정하거나, 값이 다른 속성을 보낸 이름 그대로 collector.metrics.resource_labels에 추가하세요.',
+  ],
   forked_workers: (number) => [
     `Python 프로세스 ${number}개가 같은 메모리 사용량을 보고합니다. 포크된 워커가 마스터의 값을 보고하고 있습니다`,
     'gunicorn의 post_fork 훅 등에서 워커마다 시스템 메트릭을 시작하거나 컨테이너 메트릭을 사용하세요.',
