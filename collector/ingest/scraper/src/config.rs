@@ -93,6 +93,14 @@ pub(crate) struct JobSettings {
     pub(crate) http: HttpSettings,
 }
 
+impl JobSettings {
+    /// A job without rules or limits.
+    pub(crate) fn plain() -> JobSettings {
+        let node = parse("job_name: plain").expect("it is valid YAML");
+        settings(&node, None, Path::new("")).expect("all other keys have defaults")
+    }
+}
+
 /// A page beyond one of these fails its scrape.
 #[derive(Debug, PartialEq)]
 pub(crate) struct PageLimits {
@@ -231,11 +239,6 @@ fn job(node: &Node, global: Option<&Node>, folder: &Path) -> Result<Job, Located
         );
     }
     Ok(Job { settings: Arc::new(settings), groups, files })
-}
-
-/// An address as an error may show it.
-pub(crate) fn without_password(address: &str) -> String {
-    address.rsplit_once('@').map_or_else(|| address.to_owned(), |(_, host)| format!("…@{host}"))
 }
 
 fn check_keys(job: &Node) -> Result<(), LocatedError> {
