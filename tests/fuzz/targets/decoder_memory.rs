@@ -10,6 +10,7 @@ static ALLOCATOR: Counting = Counting;
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let closures = DECODERS.map(|decoder| move |body: &[u8], reserve: &mut dyn FnMut(u64)| decoder.decode(body, reserve));
-    let decoders: Vec<Decode<'_>> = closures.iter().map(|closure| closure as Decode<'_>).collect();
+    let mut decoders: Vec<Decode<'_>> = closures.iter().map(|closure| closure as Decode<'_>).collect();
+    decoders.push(&scraper::fuzz::decode_announced);
     check_input(&decoders, input);
 });

@@ -11,6 +11,7 @@ use basics::MemoryBudget;
 use codecs::exposition::Syntax;
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+const FUZZ_BUDGET_BYTES: usize = 64 << 20;
 const TIME_MS: i64 = 1_800_000_000_000;
 
 /// Decodes a page and builds its requests as a scrape does, within a memory budget of `limit_bytes`. A page that begins like gzip
@@ -22,6 +23,15 @@ pub fn decode_page(page: &[u8], limit_bytes: usize) -> u64 {
     let target = [("instance", "node-7.example:9100"), ("job", "node"), ("zone", "eu-1")];
     let target = target.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     decode_for(&JobSettings::plain(), &target, page, limit_bytes)
+}
+
+/// Like [`decode_page`], for a fuzzer that compares the heap with the reservation. `reserve` is told the scrape's peak beforehand.
+pub fn decode_announced(page: &[u8], reserve: &mut dyn FnMut(u64)) {
+    // The same page always has the same peak, so a first run finds it.
+    reserve(u64::MAX);
+    let peak_bytes = decode_page(page, FUZZ_BUDGET_BYTES);
+    reserve(peak_bytes);
+    decode_page(page, FUZZ_BUDGET_BYTES);
 }
 
 fn decode_for(job: &JobSettings, target: &Labels, page: &[u8], limit_bytes: usize) -> u64 {

@@ -2,6 +2,8 @@ use super::*;
 use crate::config::tests::settings_of;
 use codecs::inflate::Coding;
 use testkit::allocation::{Counting, measure};
+use testkit::decoder_memory::{ENLARGED_BYTES, check};
+use testkit::fuzz_corpus::seeds;
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
@@ -56,6 +58,17 @@ fn the_labels_of_the_target_and_of_relabelling_are_charged() {
             decode_for(&job, &target, &page, limit_bytes);
             let (reserved, taken) = measure(|| decode_for(&job, &target, &page, limit_bytes));
             assert!(taken.peak_bytes <= reserved, "{name}, {limit_bytes}: {taken:?} of {reserved}");
+        }
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn enlarged_pages_never_hold_more_than_is_reserved() {
+        for (round, seed) in (0..200).zip(seeds("exposition").iter().cycle()) {
+            check(&seed.name, &decode_announced, &seed.bytes, round, ENLARGED_BYTES);
         }
     }
 }
