@@ -31,13 +31,14 @@ const RENAMED_FIELDS: [(&str, &str); 4] = [
     (r#""it's \"a\"; --""#, r#""it's ""a""; --""#),
 ];
 /// The first lines of each request.
-const ODD_LINES: [&str; 9] = [
+const ODD_LINES: [&str; 10] = [
     r#"{"http.status":1,"http":{"status":2},"msg":"first","msg":"second","rare":"{0}"}"#,
     r#" { "http" : {"status":"teapot"}, "took":null, "Msg":"other", "msg":"\\T \u00e9\n", "r\u0061re":[1, 2] }"#,
     r#"{"msg":"cut off","took":"#,
     r#"{"msg":"long","took":0.30000000000000004,"rare":123456789012345678901234}"#,
     r#"{"msg":"zeros","took":7546716213139.00000000000}"#,
     r#"msg="a \"b\" took=1 \\n \q" rare=C:\new ok took=2"#,
+    r#"msg="caf\u00e9 \xc3\xa9 \ud83d\ude00 \U0001f600 \u{e9} \a \033[0m \xff \\n" rare="C:\Users\new""#,
     "msg=zero rare=a\0b took=3",
     "this is prose with msg=1",
     "",

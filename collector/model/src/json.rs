@@ -308,7 +308,7 @@ pub fn push_unescaped(written: &str, out: &mut String) {
 }
 
 /// The character of `XXXX`, or of the surrogate pair `XXXX\uXXXX`, and the text after it.
-fn code_point(text: &str) -> (char, &str) {
+pub(crate) fn code_point(text: &str) -> (char, &str) {
     let unit = |text: &str| text.get(..4).and_then(|digits| u32::from_str_radix(digits, 16).ok());
     let behind = text.get(4..).unwrap_or("");
     let Some(first) = unit(text) else { return (char::REPLACEMENT_CHARACTER, behind) };

@@ -131,15 +131,103 @@ fn unescaped(written: &str) -> Cow<'_, str> {
 }
 
 /// Appends a quoted value with its escapes resolved. The text never grows.
+///
+/// The escapes are those of JSON, and of the string literals of Go, Rust, Python and Ruby. A writer that uses them also
+/// escapes each backslash. So one unknown escape shows that the backslashes of a value are its own, as in `C:\Users\new`.
 pub fn push_unescaped(written: &str, out: &mut String) {
-    let mut characters = written.chars();
-    while let Some(character) = characters.next() {
-        let meant = if character == '\\' { characters.next() } else { Some(character) };
-        out.extend(match (character, meant) {
-            ('\\', Some('n')) => Some('\n'),
-            ('\\', Some('r')) => Some('\r'),
-            ('\\', Some('t')) => Some('\t'),
-            (_, meant) => meant,
-        });
+    let has_own_backslashes = has_unknown_escape(written);
+    let mut rest = written;
+    while let Some(backslash) = memchr(b'\\', rest.as_bytes()) {
+        out.push_str(&rest[..backslash]);
+        rest = &rest[backslash..];
+        // A quote must be escaped by any writer, and a path is unlikely to have `\u` with four digits.
+        let is_kept = has_own_backslashes && !rest[1..].starts_with(['"', 'u']);
+        let resolved = if is_kept { None } else { character_escape(rest).or_else(|| encoded_character(rest)) };
+        match resolved {
+            Some((character, length)) => {
+                out.push(character);
+                rest = &rest[length..];
+            }
+            None => {
+                let length = if rest.starts_with(r"\\") { 2 } else { 1 };
+                out.push_str(&rest[..length]);
+                rest = &rest[length..];
+            }
+        }
     }
+    out.push_str(rest);
+}
+
+fn has_unknown_escape(written: &str) -> bool {
+    let mut rest = written;
+    while let Some(backslash) = memchr(b'\\', rest.as_bytes()) {
+        rest = &rest[backslash..];
+        let length = match character_escape(rest) {
+            Some((_, length)) => length,
+            None if byte_escape(rest).is_some() => BYTE_ESCAPE_LENGTH,
+            None => return true,
+        };
+        rest = &rest[length..];
+    }
+    false
+}
+
+/// The character of the escape that a text begins with, and the length of that escape.
+fn character_escape(text: &str) -> Option<(char, usize)> {
+    let character = match text.as_bytes().get(1..)? {
+        [b'a', ..] => '\x07',
+        [b'b', ..] => '\x08',
+        [b'f', ..] => '\x0c',
+        [b'n', ..] => '\n',
+        [b'r', ..] => '\r',
+        [b't', ..] => '\t',
+        [b'v', ..] => '\x0b',
+        [b'e', b'[', ..] => '\x1b',
+        [b'0', b'0'..=b'7', b'0'..=b'7', ..] => return None,
+        [b'0', ..] => '\0',
+        [own @ (b'"' | b'\'' | b'/' | b'\\' | b'#'), ..] => char::from(*own),
+        [b'U', ..] => return Some((char::from_u32(number(text.get(2..10)?, 16)?)?, 10)),
+        [b'u', b'{', digits @ ..] => {
+            let count = digits.iter().take(7).position(|byte| *byte == b'}')?;
+            return Some((char::from_u32(number(&text[3..3 + count], 16)?)?, count + 4));
+        }
+        [b'u', ..] => {
+            number(text.get(2..6)?, 16)?;
+            let (character, behind) = crate::json::code_point(&text[2..]);
+            return Some((character, text.len() - behind.len()));
+        }
+        _ => return None,
+    };
+    Some((character, 2))
+}
+
+/// The length of `\xc3` and of `\303`.
+const BYTE_ESCAPE_LENGTH: usize = 4;
+
+/// The byte of the escape that a text begins with.
+fn byte_escape(text: &str) -> Option<u8> {
+    let digits = text.get(..BYTE_ESCAPE_LENGTH)?.strip_prefix('\\')?;
+    let byte = match digits.strip_prefix('x') {
+        Some(hexadecimal) => number(hexadecimal, 16)?,
+        None => number(digits, 8)?,
+    };
+    u8::try_from(byte).ok()
+}
+
+/// The character whose UTF-8 is escaped at the start of a text, and the length of those escapes. Other bytes have no
+/// character, so their escapes stay.
+fn encoded_character(text: &str) -> Option<(char, usize)> {
+    let mut bytes = [0; 4];
+    for index in 0..bytes.len() {
+        bytes[index] = byte_escape(&text[index * BYTE_ESCAPE_LENGTH..])?;
+        if let Ok(decoded) = str::from_utf8(&bytes[..=index]) {
+            return Some((decoded.chars().next()?, (index + 1) * BYTE_ESCAPE_LENGTH));
+        }
+    }
+    None
+}
+
+/// Unlike `from_str_radix`, this takes no sign.
+fn number(digits: &str, radix: u32) -> Option<u32> {
+    if digits.starts_with('+') { None } else { u32::from_str_radix(digits, radix).ok() }
 }

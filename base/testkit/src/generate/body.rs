@@ -152,7 +152,7 @@ pub fn logfmt_body() -> impl Strategy<Value = String> {
         3 => (select(PATHS), quoted).prop_map(|(key, value)| format!("{key}={value}")),
         1 => select(PATHS).prop_map(|key| format!("\x1b[36m{key}\x1b[0m=5")),
         2 => select(PATHS).prop_map(str::to_owned),
-        1 => select(&["=", "\"", "=x", "a=\"x\"y", "a=\"\\n\\t\\q\""][..]).prop_map(str::to_owned),
+        1 => select(&["=", "\"", "=x", "a=\"x\"y", r#"a="\n\t\q""#, r#"a="\x35""#, r#"b="\u00e9""#][..]).prop_map(str::to_owned),
     ];
     let between = select(&[" ", " ", " ", "  ", "\t", "\n", "", "\u{a0}", " \n"][..]);
     vec((piece, between), 0..5)

@@ -202,20 +202,18 @@ fn logfmt(text: &str) -> Option<Value> {
             Some(quoted) if quoted.starts_with('"') => {
                 pairs += 1;
                 let mut characters = quoted[1..].chars();
-                let mut value = String::new();
+                let mut written = String::new();
                 loop {
                     match characters.next()? {
                         '"' => break,
-                        '\\' => value.push(match characters.next()? {
-                            'n' => '\n',
-                            'r' => '\r',
-                            't' => '\t',
-                            other => other,
-                        }),
-                        plain => value.push(plain),
+                        '\\' => written.extend(['\\', characters.next()?]),
+                        plain => written.push(plain),
                     }
                 }
                 rest = characters.as_str();
+                // The escapes are tested with examples.
+                let mut value = String::new();
+                model::logfmt::push_unescaped(&written, &mut value);
                 Value::Str(value.into())
             }
             Some(plain) => {

@@ -8,8 +8,8 @@
 //!   pair stands for U+FFFD;
 //! - a string that is a logfmt line: its pairs. Apart from outer white space, it holds no line break, does not begin
 //!   with `{`, and is pairs and bare keys with spaces or tabs between them, more pairs than bare keys. A key is characters
-//!   other than white space, control characters, `=` and `"`. A pair is a key, `=` and a value: in `"` (`\n`, `\r` and
-//!   `\t` stand for those, a backslash before any other character for that character; after the closing quote comes white
+//!   other than white space, control characters, `=` and `"`. A pair is a key, `=` and a value: in `"` (with the escapes
+//!   of [`logfmt::push_unescaped`](crate::logfmt::push_unescaped); after the closing quote comes white
 //!   space or the end), or up to the next space or tab. Every value is text, as it is written: `1.10` is a
 //!   version as often as a number. A bare key is true. Sequences such as `ESC[36m` may surround a key.
 //!

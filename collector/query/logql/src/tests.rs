@@ -278,3 +278,8 @@ fn json_reports_the_work_of_each_path() {
     change.apply(&mut Entry::of(&record), &spend).unwrap();
     assert_eq!(work.get(), 4 * line.len());
 }
+
+#[test]
+fn logfmt_resolves_escapes_and_keeps_the_backslashes_of_a_path() {
+    check("| logfmt", r#"name="caf\u00e9" dir="C:\Users\new""#, r"dir=C:\Users\new name=café");
+}

@@ -132,8 +132,31 @@ proptest! {
 
 #[test]
 fn a_value_is_found_however_its_line_escapes_it() {
-    for line in [r#"{"user":"u7"}"#, r#"{"user":"\u00757"}"#, r#"{"\u0075ser":"u7"}"#, r#"user="u\7""#] {
+    for line in [r#"{"user":"u7"}"#, r#"{"user":"\u00757"}"#, r#"{"\u0075ser":"u7"}"#, r#"user="u\x37""#] {
         check("body.user=\"u7\"", &[record(line), record(line), record("user=x"), record("user=x")], &[0, 1]);
+    }
+}
+
+#[test]
+fn a_logfmt_value_is_found_as_its_writer_meant_it() {
+    for (written, meant) in [
+        (r"caf\u00e9", "café"),
+        (r"caf\xc3\xa9 \303\251", "café é"),
+        (r"\ud83d\ude00 \U0001f600 \u{1F600}", "😀 😀 😀"),
+        (r"\a\b\f\t\v\0", "\x07\x08\x0c\t\x0b\0"),
+        (r"\x1b[0m \e[0m \033[0m", "\x1b[0m \x1b[0m \x1b[0m"),
+        (r#"\"a\" \'b\' \/ \#{c} \\u00e9"#, r#""a" 'b' / #{c} \u00e9"#),
+        (r"no\xff\tUTF-8 \ud83d", "no\\xff\tUTF-8 \u{fffd}"),
+        (r"C:\Users\bob\new\x64", r"C:\Users\bob\new\x64"),
+        (r#"open \"\\host\share\table\""#, r#"open "\\host\share\table""#),
+        (r"\d+ \u12 \u00e9", r"\d+ \u12 é"),
+    ] {
+        let line = format!("msg=\"{written}\" n=1");
+        let records = [record(&line), record(&line), record("msg=x"), record("msg=x")];
+        let quoted = meant.replace('\\', r"\\").replace('"', "\\\"");
+        for field in ["body.msg", "message"] {
+            check(&format!("{field}=\"{quoted}\""), &records, &[0, 1]);
+        }
     }
 }
 

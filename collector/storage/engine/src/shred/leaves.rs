@@ -83,7 +83,7 @@ fn scalar(value: &str) -> Option<(BodyKind, u64, u8)> {
     }
 }
 
-/// True when JSON gives a quoted value of logfmt the same meaning.
+/// True when a quoted value of logfmt has only the usual escapes, to which JSON gives the same meaning.
 fn reads_as_json(text: &str) -> bool {
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {

@@ -22,13 +22,40 @@ CREATE OR REPLACE MACRO outrigger_json(text, pointers, with_objects) AS [
 
 CREATE OR REPLACE MACRO outrigger_logfmt_pair() AS '[^\s="[:cntrl:]]+(?:=(?:"(?:[^"\\\n\r]|\\.)*"|[^\s"]\S*)?)?';
 
+-- One escape of a quoted value. A surrogate pair and a run of bytes count as one.
+CREATE OR REPLACE MACRO outrigger_logfmt_escape() AS
+    '(?:\\x[[:xdigit:]]{2}|\\[0-3][0-7]{2})+|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}'
+    || '|\\(?:[abfnrtv0"''/\\#]|e\[|u[[:xdigit:]]{4}|u\{[[:xdigit:]]{1,6}\}|U00[01][[:xdigit:]]{5})';
+
+CREATE OR REPLACE MACRO outrigger_logfmt_character(written) AS coalesce(try(
+    CASE
+        WHEN regexp_matches(written, '^\\(x|[0-3]..)') THEN decode(unhex(list_aggregate([
+            if(digits[1] = 'x', digits[2:], printf('%02x', 64 * digits[1]::INTEGER + 8 * digits[2]::INTEGER + digits[3]::INTEGER))
+            FOR digits IN split(written[2:], '\')], 'string_agg', '')))
+        WHEN written[2] = 'U' OR written[3] = '{' THEN chr(('0x' || trim(written[3:], '{}'))::INTEGER)
+        WHEN written[2] = 'u' THEN coalesce(try(('"' || written || '"') ->> '$'), chr(65533))
+        WHEN written[2] = 'e' THEN chr(27) || '['
+        WHEN written[2] = '0' THEN chr(0)
+        WHEN contains('abtnvfr', written[2]) THEN chr(6 + instr('abtnvfr', written[2])::INTEGER)
+        ELSE written[2]
+    END), written);
+
+-- A value with an unknown escape, such as a Windows path, keeps its backslashes.
+CREATE OR REPLACE MACRO outrigger_logfmt_unescaped(quoted) AS [
+    coalesce(list_aggregate([
+        CASE
+            WHEN piece = '\' OR NOT starts_with(piece, '\') THEN piece
+            WHEN list_contains(pieces, '\') AND piece[2] NOT IN ('"', 'u') THEN piece
+            ELSE outrigger_logfmt_character(piece)
+        END
+        FOR piece IN pieces], 'string_agg', ''), '')
+    FOR pieces IN [regexp_extract_all(quoted, outrigger_logfmt_escape() || '|\\|[^\\]+')]][1];
+
 CREATE OR REPLACE MACRO outrigger_logfmt(line, key) AS [
     CASE
         WHEN pair = key THEN 'true'
         WHEN NOT starts_with(pair, key || '="') THEN pair[length(key) + 2:]
-        ELSE list_aggregate([
-            replace(replace(replace(replace(piece, '\n', chr(10)), '\r', chr(13)), '\t', chr(9)), '\', '')
-            FOR piece IN split(pair[length(key) + 3:-2], '\\')], 'string_agg', '\')
+        ELSE outrigger_logfmt_unescaped(pair[length(key) + 3:-2])
     END
     FOR pair IN list_filter(regexp_extract_all(line, outrigger_logfmt_pair()), lambda pair: split_part(pair, '=', 1) = key)][1];
 
