@@ -113,11 +113,11 @@ fn values_of(field: &Field, record: &Record) -> Vec<Value> {
 
 /// The one value that stands for a field in a table: the first, and of a path into lists all that it names.
 pub fn shown_value(field: &Field, record: &Record) -> Option<Value> {
+    if let Field::BodyPath(path) = field {
+        return shown_body_value(&record.body, path.as_str());
+    }
     let mut values = values_of(field, record);
-    let is_of_lists = match field {
-        Field::Attribute(key) => record.attribute(key).is_none(),
-        _ => matches!(field, Field::BodyPath(_)),
-    };
+    let is_of_lists = matches!(field, Field::Attribute(key) if record.attribute(key).is_none());
     if values.len() > 1 && is_of_lists {
         Some(Value::Array(values))
     } else {
@@ -160,6 +160,11 @@ fn attribute(key: &str, record: &Record) -> Vec<Value> {
 /// What a path names in a structured body.
 pub fn body_values(body: &Value, path: &str) -> Vec<Value> {
     structured::fields_of(body).map(|fields| structured::at_path(&fields, path)).unwrap_or_default()
+}
+
+/// The one value that stands for a path into a structured body in a table.
+pub fn shown_body_value(body: &Value, path: &str) -> Option<Value> {
+    structured::shown_at_path(&structured::fields_of(body)?, path)
 }
 
 /// All strings of a value, at any depth. Map keys do not count.

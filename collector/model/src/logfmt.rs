@@ -14,16 +14,16 @@ pub enum Word<'t> {
     Plain(&'t str),
 }
 
-/// The key's value; `None` if the key is missing or the text is not a logfmt line. Prose is rejected at its first word
+/// The values of a key, in their order; none if the text is not a logfmt line. Prose is rejected at its first word
 /// that can be neither a key nor a pair, or at its end.
-pub fn find<'t>(text: &'t str, wanted: &str) -> Option<Word<'t>> {
-    let mut found = None;
-    walk(text, &mut |key, value| {
-        if found.is_none() && key == wanted {
-            found = Some(value);
+pub fn find<'t>(text: &'t str, wanted: &str) -> Vec<Word<'t>> {
+    let mut found = Vec::new();
+    let walked = walk(text, &mut |key, value| {
+        if key == wanted {
+            found.push(value.read());
         }
-    })?;
-    found.map(Written::read)
+    });
+    if walked.is_some() { found } else { Vec::new() }
 }
 
 /// Passes each key of a logfmt line and its value to `show`, in order; `None` if the text turns out not to be logfmt.

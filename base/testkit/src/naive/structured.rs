@@ -29,10 +29,8 @@ fn depth(value: &Value) -> usize {
 /// What a path names in a map or list.
 pub(super) fn at_path(fields: &Value, path: &str) -> Vec<Value> {
     match fields {
-        Value::Map(entries) => match entries.iter().find(|(key, _)| **key == *path) {
-            Some((_, value)) => vec![value.clone()],
-            None => inside(entries, path),
-        },
+        Value::Map(entries) if of_key(entries, path).is_empty() => inside(entries, path),
+        Value::Map(entries) => of_key(entries, path),
         Value::Array(values) => {
             let (first, behind) = path.split_once('.').unwrap_or((path, ""));
             match first.parse::<usize>().ok().filter(|place| place.to_string() == first) {
@@ -51,13 +49,29 @@ pub(super) fn inside(entries: &Attributes, path: &str) -> Vec<Value> {
         return vec![];
     }
     for (dot, _) in path.rmatch_indices('.') {
-        let entry = entries.iter().find(|(key, _)| **key == path[..dot]);
-        let found = entry.map(|(_, value)| at_path(value, &path[dot + 1..])).unwrap_or_default();
+        let outer = of_key(entries, &path[..dot]);
+        let found: Vec<Value> = outer.iter().flat_map(|value| at_path(value, &path[dot + 1..])).collect();
         if !found.is_empty() {
             return found;
         }
     }
     vec![]
+}
+
+fn of_key(entries: &Attributes, wanted: &str) -> Vec<Value> {
+    entries.iter().filter(|(key, _)| **key == *wanted).map(|(_, value)| value.clone()).collect()
+}
+
+/// What a table shows for a path: of repeated keys the first that leads to a value, and of a list all that it names.
+pub(super) fn shown_at_path(fields: &Value, path: &str) -> Option<Value> {
+    let Value::Map(entries) = fields else {
+        let mut values = at_path(fields, path);
+        return if values.len() > 1 { Some(Value::Array(values)) } else { values.pop() };
+    };
+    of_key(entries, path).into_iter().next().or_else(|| {
+        let mut halves = model::path::halves(path);
+        halves.find_map(|(first, second)| of_key(entries, first).iter().find_map(|value| shown_at_path(value, second)))
+    })
 }
 
 const JSON_WHITE: [char; 4] = [' ', '\t', '\n', '\r'];

@@ -17,7 +17,7 @@
 //! nor has any other.
 //!
 //! [`path`](super::path) defines what a path names: `{"a.b":1}` and `{"a":{"b":1}}` both have `a.b`, and if a body has both,
-//! the former wins. A logfmt line has no maps.
+//! the former wins. A logfmt line has no maps. Each value of a repeated key can match, and a table shows the first.
 //!
 //! [`STRUCTURED_BODY_BYTES_MAX`]: crate::limits::STRUCTURED_BODY_BYTES_MAX
 //! [`STRUCTURED_BODY_DEPTH_MAX`]: crate::limits::STRUCTURED_BODY_DEPTH_MAX

@@ -1,8 +1,8 @@
 //! Paths into maps and lists: `context.user.id`, `items.0.sku`, `items.sku`.
 //!
-//! What a path names in a map: the first entry whose key is the whole path. Otherwise the path is split in two at a
-//! dot, longest first half first. A split succeeds when the first entry whose key is that half is a map or list in
-//! which the other half names something.
+//! What a path names in a map: the entries whose key is the whole path. Otherwise the path is split in two at a
+//! dot, longest first half first. A split succeeds when an entry whose key is that half is a map or list in
+//! which the other half names something. If a key is repeated, each of its entries counts.
 //!
 //! What it names in a list: if its first name is a whole number, the element at that index, counted from 0, and what
 //! the rest names in it. Otherwise everything that the path names in any element that is a map or list.
@@ -17,10 +17,7 @@ use crate::value::Value;
 /// What a path names in a value; nothing unless it is a map or list.
 pub fn values_at<'v>(value: &'v Value, path: &str) -> Vec<&'v Value> {
     match value {
-        Value::Map(entries) => match entries.iter().find(|(key, _)| **key == *path) {
-            Some((_, value)) => vec![value],
-            None => in_entries(entries, path),
-        },
+        Value::Map(entries) => at_key_or_path(entries, path),
         Value::Array(values) => {
             let (first, rest) = path.split_once('.').map_or((path, None), |(first, rest)| (first, Some(rest)));
             match (place(first), rest) {
@@ -40,9 +37,14 @@ pub fn in_entries<'v>(entries: &'v Attributes, path: &str) -> Vec<&'v Value> {
     if !entries.iter().any(|(_, value)| matches!(value, Value::Map(_) | Value::Array(_))) {
         return Vec::new();
     }
-    let entry = |wanted: &str| entries.iter().find(|(key, _)| **key == *wanted).map(|(_, value)| value);
-    let named = halves(path).filter_map(|(first, second)| Some(values_at(entry(first)?, second)));
-    named.into_iter().find(|values| !values.is_empty()).unwrap_or_default()
+    for (first, second) in halves(path) {
+        let outer = entries.iter().filter(|(key, _)| **key == *first);
+        let values: Vec<&Value> = outer.flat_map(|(_, value)| values_at(value, second)).collect();
+        if !values.is_empty() {
+            return values;
+        }
+    }
+    Vec::new()
 }
 
 /// The values of the entries with this key or, without any, those at this path.

@@ -154,7 +154,7 @@ impl RecordFields {
     }
 
     /// Calls `each` for the record's own fields, its attributes, and the paths into these and into its body. A field may
-    /// come twice; conditions find the first value.
+    /// come twice; it then has its first value.
     pub fn for_each(&self, record: &Record, guard: &QueryGuard, each: EachField<'_>) -> Result<(), Stop> {
         let view = view_of(record);
         let signal = if record.span.is_some() { Signal::Spans } else { Signal::Logs };

@@ -245,16 +245,13 @@ pub fn own_values_at(batch: &Batch, row: usize, path: &str, guard: &QueryGuard) 
         return Ok(Vec::new());
     }
     for (first, behind) in path::halves(path) {
-        // The first entry of a key counts, and columns hold only first entries.
-        if batch.attribute_columns(first).any(|column| column.is_present(row)) {
-            continue;
+        let mut found = Vec::new();
+        for entry in rest.entries(row).filter(|entry| rest.key(*entry) == first) {
+            guard.spend(rest.text(entry).len())?;
+            found.extend(path::values_at(&rest.value(entry), behind).into_iter().cloned());
         }
-        let Some(entry) = rest.entries(row).find(|entry| rest.key(*entry) == first) else { continue };
-        guard.spend(rest.text(entry).len())?;
-        let value = rest.value(entry);
-        let found = path::values_at(&value, behind);
         if !found.is_empty() {
-            return Ok(found.into_iter().cloned().collect());
+            return Ok(found);
         }
     }
     Ok(Vec::new())

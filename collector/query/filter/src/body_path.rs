@@ -2,7 +2,7 @@
 //!
 //! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. Parts have most fields in
 //! columns. Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
-//! return the piece of text that is the field's value.
+//! return the pieces of text that are the field's values. It has several where a key is repeated.
 
 mod json;
 
@@ -112,43 +112,43 @@ fn line_passes(
     let inner = text.trim_start_matches(WHITE);
     if inner.starts_with('{') {
         let syntax = if kind == ValueKind::Map { Syntax::TextForm } else { Syntax::Json };
-        return json::find(inner, path, syntax).map_or(Ok(false), |found| json_passes(test, found, syntax, guard));
+        for found in json::find(inner, path, syntax) {
+            if json_passes(test, found, syntax, guard)? {
+                return Ok(true);
+            }
+        }
+        return Ok(false);
     }
-    logfmt::find(text, path.text).map_or(Ok(false), |word| word_passes(test, &word, guard))
+    for word in logfmt::find(text, path.text) {
+        if word_passes(test, &word, guard)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
-/// What a path names in the body of one of [`BodyField::others`]. May load columns.
-pub fn other_body_value(field: &BodyField<'_>, path: &BodyPath, row: usize) -> Option<Value> {
+/// Like [`values_at_path`], for the body of one of [`BodyField::others`]. May load columns.
+pub fn other_body_values(field: &BodyField<'_>, path: &BodyPath, row: usize) -> Vec<Value> {
     let columns = RecordColumns::of(field.batch());
     field.with_source(row, |source| match source {
-        BodySource::Body => value_at_path(path, columns.body_kind(row), columns.line(row)),
-        BodySource::Line(line) => value_at_path(path, ValueKind::Str, line),
-        BodySource::Json(text) => json_value(json::checked(text)?, Syntax::Json),
+        BodySource::Body => values_at_path(path, columns.body_kind(row), columns.line(row)),
+        BodySource::Line(line) => values_at_path(path, ValueKind::Str, line),
+        BodySource::Json(text) => Vec::from_iter(json::checked(text).and_then(|found| json_value(found, Syntax::Json))),
     })
 }
 
-/// What a path names in a body.
-pub fn value_at_path(path: &BodyPath, kind: ValueKind, text: &str) -> Option<Value> {
-    if text.len() > STRUCTURED_BODY_BYTES_MAX {
-        return None;
+/// What a path names in a body: a value for each time that its key is repeated. Several matches in one list are one array.
+pub fn values_at_path(path: &BodyPath, kind: ValueKind, text: &str) -> Vec<Value> {
+    if text.len() > STRUCTURED_BODY_BYTES_MAX || !matches!(kind, ValueKind::Str | ValueKind::Map) {
+        return Vec::new();
     }
     let path = Path::new(path.as_str());
-    match kind {
-        ValueKind::Map => json_value(json::find(text, &path, Syntax::TextForm)?, Syntax::TextForm),
-        ValueKind::Str => {
-            let inner = text.trim_start_matches(WHITE);
-            if inner.starts_with('{') {
-                return json_value(json::find(inner, &path, Syntax::Json)?, Syntax::Json);
-            }
-            logfmt::find(text, path.text).map(|word| word_value(&word))
-        }
-        ValueKind::Empty
-        | ValueKind::Bool
-        | ValueKind::Int
-        | ValueKind::Double
-        | ValueKind::Bytes
-        | ValueKind::Array => None,
+    let inner = text.trim_start_matches(WHITE);
+    if !inner.starts_with('{') {
+        return logfmt::find(text, path.text).iter().map(word_value).collect();
     }
+    let syntax = if kind == ValueKind::Map { Syntax::TextForm } else { Syntax::Json };
+    json::find(inner, &path, syntax).into_iter().filter_map(|found| json_value(found, syntax)).collect()
 }
 
 /// All members of a text that is one JSON object.

@@ -55,7 +55,7 @@ mod worker_pool;
 
 pub use attribute::own_values_at;
 pub use bitmap::RowBitmap;
-pub use body_path::{json_fields, logfmt_fields, other_body_value, value_at_path};
+pub use body_path::{json_fields, logfmt_fields, other_body_values, values_at_path};
 pub use compiled::CompiledFilter;
 pub use cut_short::CutShort;
 pub use error::QueryError;

@@ -101,7 +101,7 @@ impl<'a> Translator<'a> {
     pub(crate) fn attributes_for(&mut self, keys: &[&str]) -> String {
         let outer = keys.iter().flat_map(|key| path::halves(key).map(|(first, _)| first));
         let (outer, keys) = (self.parameters.texts(outer), self.parameters.texts(keys.iter().copied()));
-        // A scalar at the start of a path hides a later map of the same key, whatever its value.
+        // A scalar at the start of a path gives no value, so its text is left out.
         format!(
             "arrayMap(entry -> if(has({keys}, entry.1) OR entry.3 > {NESTED}, entry, (entry.1, '', toUInt8(0))), \
              arrayFilter(entry -> has({keys}, entry.1) OR has({outer}, entry.1), \

@@ -2,7 +2,7 @@
 //!
 //! A regular expression yields a string for each named group that took part in its first match. JSON yields a field for
 //! each value other than an object; nested ones are named by their path, with dots. Logfmt yields a field for each key.
-//! If two would have the same name, the one that `body.name` would find wins. A text that does not parse yields
+//! If two would have the same name, the one that a table shows for `body.name` wins. A text that does not parse yields
 //! nothing.
 //!
 //! [`columns`] does the same for many stored records at once.
@@ -134,7 +134,9 @@ fn flatten(entries: Attributes, before: &str, out: &mut Vec<(String, Value)>) {
     for (key, value) in entries {
         // No more could be used anyway.
         let is_full = out.len() + nested.len() >= PARSED_FIELDS_MAX * 2;
-        if is_full || before.len() + key.len() > PARSED_NAME_BYTES_MAX || seen.contains(&key) {
+        // A repeated object may have further members.
+        let is_hidden = seen.contains(&key) && !matches!(&value, Value::Map(inner) if !inner.is_empty());
+        if is_full || before.len() + key.len() > PARSED_NAME_BYTES_MAX || is_hidden {
             continue;
         }
         seen.push(key.clone());

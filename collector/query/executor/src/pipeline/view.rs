@@ -8,7 +8,7 @@ use crate::result;
 use crate::scan::Held;
 use basics::Timestamp;
 use engine::{Batch, BodySource, KeyPlace};
-use filter::{QueryGuard, RowValues, Stop, other_body_value, own_values_at, value_at_path};
+use filter::{QueryGuard, RowValues, Stop, other_body_values, own_values_at, values_at_path};
 use model::{
     Amount, BodyPath, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
 };
@@ -198,7 +198,7 @@ impl<'a> View<'a> {
             Base::Stored(columns, row) => match field {
                 Field::Attribute(key) => stored_attribute(columns, row, key, guard)?,
                 Field::Scoped(scope, key) => stored_in_scope(columns, row, (*scope, key), guard)?,
-                Field::BodyPath(path) => stored_body_value(columns, row, path, guard)?.into_iter().collect(),
+                Field::BodyPath(path) => stored_body_values(columns, row, path, guard)?,
                 Field::Record(RecordField::Message) => {
                     guard.spend(columns.message_work(row))?;
                     [nonempty(&[&columns.message(row)]), stored_attribute(columns, row, MESSAGE, guard)?].concat()
@@ -329,26 +329,28 @@ fn stored_values(columns: RecordColumns<'_>, row: usize, field: &Field) -> Vec<V
     }
 }
 
-fn stored_body_value(
+fn stored_body_values(
     columns: RecordColumns<'_>,
     row: usize,
     path: &BodyPath,
     guard: &QueryGuard,
-) -> Result<Option<Value>, Stop> {
+) -> Result<Vec<Value>, Stop> {
     if columns.batch().shredded().is_none() {
         guard.spend(columns.line(row).len())?;
-        return Ok(value_at_path(path, columns.body_kind(row), columns.line(row)));
+        return Ok(values_at_path(path, columns.body_kind(row), columns.line(row)));
     }
     let field = columns.batch().body_field(path.as_str());
     guard.spend(field.work())?;
     if !field.others().value(row) {
-        return Ok(field.columns().find(|column| column.is_present(row)).map(|column| column.value(row)));
+        return Ok(Vec::from_iter(
+            field.columns().find(|column| column.is_present(row)).map(|column| column.value(row)),
+        ));
     }
     guard.spend(field.with_source(row, |source| match source {
         BodySource::Body => columns.line(row).len(),
         BodySource::Line(text) | BodySource::Json(text) => text.len(),
     }))?;
-    Ok(other_body_value(&field, path, row))
+    Ok(other_body_values(&field, path, row))
 }
 
 /// The values of an attribute: first the one in a column of its own.
@@ -506,7 +508,7 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
         Field::BodyPath(path) => {
             let mut plain = String::new();
             record.body.plain_text(&mut plain);
-            value_at_path(path, record.body.kind(), &plain).into_iter().collect()
+            values_at_path(path, record.body.kind(), &plain)
         }
     }
 }

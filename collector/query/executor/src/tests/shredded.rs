@@ -161,6 +161,30 @@ fn a_logfmt_value_is_found_as_its_writer_meant_it() {
 }
 
 #[test]
+fn each_value_of_a_repeated_key_is_found() {
+    let map = |key: &str, value: Value| Value::Map(vec![(key.into(), value)]);
+    let mut records = Vec::from(
+        [
+            r#"{"ctx":{"user":"a","user":"b"}}"#,
+            r#"{"ctx":{"user":"a"},"ctx":{"user":"b"}}"#,
+            r#"{"ctx":5,"ctx":[{"user":"a"}],"\u0063tx":{"user":"b"}}"#,
+            r#"{"ctx":[{"user":"a","user":"b"}]}"#,
+            r#"{"ctx.user":"a","n":1,"ctx.user":"b"}"#,
+            r#"ctx.user=a n=1 ctx.user="b""#,
+            r#"{"ctx":{"user":"a"},"n":1}"#,
+            "ctx.user=a n=1",
+        ]
+        .map(record),
+    );
+    let twice = vec![("ctx".into(), map("user", text("a"))), ("ctx".into(), map("user", text("b")))];
+    records.push(Record { body: Value::Map(twice.clone()), ..record("") });
+    records.push(Record { attributes: twice, ..record("") });
+    check("body.ctx.user=b", &records, &[0, 1, 2, 3, 4, 5, 8]);
+    check("body.ctx.user=a NOT body.ctx.user:b", &records, &[6, 7]);
+    check("ctx.user=a ctx.user=b", &records, &[9]);
+}
+
+#[test]
 fn conditions_on_fields_and_messages_read_no_lines() {
     let line = |number: u32| match number % 4 {
         0 => text(&format!(r#"{{"msg":"done","user":{{"id":"u{number}"}},"took":{number},"tags":["a"]}}"#)),

@@ -1,4 +1,4 @@
-//! Finds the value at a path in a JSON object, without building the object.
+//! Finds the values at a path in a JSON object, without building the object.
 //!
 //! One walk checks that the whole text is one object, and notes where the values of the keys on the path begin. The
 //! walk then continues within such a value.
@@ -7,9 +7,9 @@
 
 use super::Path;
 use model::json::{self, unescaped};
-use model::limits::BODY_PATH_NAMES_MAX;
 use model::{Value, path};
 use std::borrow::Cow;
+use std::cmp::Reverse;
 
 /// The origin of the JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,33 +34,44 @@ pub(super) enum JsonValue<'t> {
     Within(Vec<Value>),
 }
 
-/// The value at the path; `None` if there is none, or if the text is not one JSON object.
-pub(super) fn find<'t>(text: &'t str, path: &Path<'_>, syntax: Syntax) -> Option<JsonValue<'t>> {
+/// The values at the path: several if a key is repeated, and none if the text is not one JSON object.
+pub(super) fn find<'t>(text: &'t str, path: &Path<'_>, syntax: Syntax) -> Vec<JsonValue<'t>> {
     within(text, path, 0, syntax)
 }
 
 /// `from` is the first name of the path that is looked for here.
-fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> Option<JsonValue<'t>> {
+fn within<'t>(object: &'t str, path: &Path<'_>, from: usize, syntax: Syntax) -> Vec<JsonValue<'t>> {
     let start = if from == 0 { 0 } else { path.ends[from - 1] + 1 };
     let wanted = &path.text[start..];
-    let mut values: [Option<&'t str>; BODY_PATH_NAMES_MAX] = [None; BODY_PATH_NAMES_MAX];
-    json::members(object, &mut |key, value| {
+    // The members on the path, each with the last name that its key covers.
+    let mut members: Vec<(usize, &'t str)> = Vec::new();
+    let walked = json::members(object, &mut |key, value| {
         if let Some(length) = key_length(key, wanted, syntax)
             && let Some(index) = path.ends[from..path.name_count].iter().position(|end| end - start == length)
         {
-            values[from + index].get_or_insert(value);
+            members.push((from + index, value));
         }
-    })?;
-    let last = path.name_count - 1;
-    if let Some(value) = values[last] {
-        return found(value);
+    });
+    let mut values = Vec::new();
+    if walked.is_none() {
+        return values;
     }
-    let mut nested = (from..last).rev().filter_map(|index| Some((index, values[index]?)));
-    nested.find_map(|(index, value)| match value.as_bytes().first() {
-        Some(b'{') => within(value, path, index + 1, syntax),
-        Some(b'[') => in_list(value, &path.text[path.ends[index] + 1..], syntax),
-        _ => None,
-    })
+    // The longest key that leads to a value wins.
+    members.sort_by_key(|(name, _)| Reverse(*name));
+    for of_key in members.chunk_by(|one, next| one.0 == next.0) {
+        for &(name, value) in of_key {
+            match value.as_bytes().first() {
+                _ if name + 1 == path.name_count => values.extend(found(value)),
+                Some(b'{') => values.extend(within(value, path, name + 1, syntax)),
+                Some(b'[') => values.extend(in_list(value, &path.text[path.ends[name] + 1..], syntax)),
+                _ => {}
+            }
+        }
+        if !values.is_empty() {
+            break;
+        }
+    }
+    values
 }
 
 /// The value at the rest of a path within a list. Lists are rare, so this one is parsed into a value.

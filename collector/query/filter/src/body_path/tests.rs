@@ -5,18 +5,17 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use testkit::{generate, naive};
 
-/// What a path names, as the engine reads it.
+/// What a table shows for a path, as the engine reads it.
 fn read(body: &Value, path: &str) -> Option<Value> {
     let mut text = String::new();
     body.plain_text(&mut text);
-    let found = value_at_path(&BodyPath::new(path)?, body.kind(), &text);
+    let found = values_at_path(&BodyPath::new(path)?, body.kind(), &text).into_iter().next();
     // What was seen must have stood in a body that could be told by its last name.
     found.inspect(|_| assert!(Path::new(path).may_be_in(&text), "{text}"))
 }
 
 fn want(body: &Value, path: &str) -> Option<Value> {
-    let mut values = naive::body_values(body, path);
-    if values.len() > 1 { Some(Value::Array(values)) } else { values.pop() }
+    naive::shown_body_value(body, path)
 }
 
 const PATHS: &[&str] =

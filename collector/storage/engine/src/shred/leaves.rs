@@ -146,7 +146,7 @@ fn joined(prefix: &str, key: &str) -> Option<String> {
 /// False when a path names nothing in a JSON or logfmt line. Lists are not opened.
 pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
     if !is_json(line) {
-        return logfmt::find(line, path).is_some();
+        return !logfmt::find(line, path).is_empty();
     }
     let mut is_found = false;
     json::members(line, &mut |key, value| {
