@@ -23,6 +23,8 @@ pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
 pub use held::Held;
 pub(crate) use plan::Arrived;
 pub use plan::Window;
+#[cfg(test)]
+pub(crate) use sources::open_bytes;
 pub use sources::prefetching;
 pub(crate) use sources::{Picked, Sources};
 

@@ -44,11 +44,12 @@ pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
 pub(crate) const BODY_COLUMNS_MAX: usize = 128;
 /// A field of bodies gets a column when at least one in this many records has it.
 pub(crate) const LINES_PER_VALUE_MAX: u64 = 512;
-/// A reader of shredded lines holds their text this many times: in columns, with escapes resolved, and rendered.
-pub(crate) const SHREDDED_TEXT_COPIES: u64 = 3;
+/// A reader of shredded lines may hold their text this many times: in columns, with escapes resolved, rendered page by
+/// page, and rendered as one column.
+pub(crate) const SHREDDED_TEXT_COPIES: u64 = 4;
 /// In a row group, the columns of fields have slots of at most this many times the limit of its text. With that, the
 /// memory for queries holds one row group under any budget.
-pub(crate) const BODY_SLOT_BYTES_PER_TEXT_BYTE: u64 = 6;
+pub(crate) const BODY_SLOT_BYTES_PER_TEXT_BYTE: u64 = 4;
 /// A field with a longer path stays in the skeletons.
 pub(crate) const BODY_PATH_BYTES_MAX: usize = 256;
 /// A seal chooses those columns from a sample of this many records.

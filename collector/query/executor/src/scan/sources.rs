@@ -500,6 +500,6 @@ pub fn prefetching<'a>(
 }
 
 /// The memory that a row group takes while it is open.
-fn open_bytes(group: &StoredGroup) -> u64 {
+pub(crate) fn open_bytes(group: &StoredGroup) -> u64 {
     group.text_bytes() + group.shredded_bytes() + group.records() as u64 * GROUP_RECORD_BYTES
 }

@@ -245,6 +245,27 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
     let snapshot = part_of(lines, PartSettings::SEALED.fit_into(64 * MIB));
-    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 10 * MIB)).unwrap();
+    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
+}
+
+#[test]
+fn a_row_group_holds_no_more_than_a_query_is_charged_for_it() {
+    // Each value begins with the time of its record, which is stored as a reference, and has an escape.
+    let time = record("").position.time;
+    for (start, escape) in [(String::new(), ""), (String::new(), r"\n"), (time.to_string(), r"\n")] {
+        let line = |number: u32| format!(r#"{{"msg":"{start} {}{escape}{}"}}"#, "x".repeat(2_000), number % 3);
+        let snapshot = part_of((0..500).map(line), PartSettings::SEALED);
+        let group = snapshot.parts()[0].part().groups().unwrap().remove(0);
+        let charged = crate::scan::open_bytes(&group);
+        let batch = group.open();
+        let lines = batch.shredded().unwrap();
+        lines.values(0);
+        for row in 0..batch.len() {
+            lines.line(row);
+        }
+        record_store::RecordColumns::of(&batch).body();
+        let held = batch.memory_bytes();
+        assert!(held <= charged, "{held} of {charged} bytes with {start:?} and {escape:?}");
+    }
 }

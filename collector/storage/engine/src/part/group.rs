@@ -362,15 +362,17 @@ impl StoredGroup {
 
 /// The columns of shredded lines. They are numbered as in [`StoredGroup::body_keys`].
 impl StoredGroup {
-    /// The memory that they take when they are loaded, roughly.
+    /// The most memory that reading them takes in addition to [`StoredGroup::text_bytes`].
+    ///
+    /// The sizes of their chunks do not tell: resolving references also expands a dictionary.
     pub fn shredded_bytes(&self) -> u64 {
-        let used = (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0);
-        let chunks = used.map(|column| self.body_root(column)).chain([self.skeleton_root()]);
-        let unpacked = chunks.filter_map(|root| Some(self.chunk_of(root)?.uncompressed_size().unsigned_abs()));
-        unpacked
-            .map(|bytes| bytes.min(self.text_bytes()) + (self.all_records() * size_of::<u64>()) as u64)
-            // Resolving references and escapes copies the strings.
-            .fold(if self.body_keys().is_empty() { 0 } else { self.text_bytes() }, u64::saturating_add)
+        if self.body_keys().is_empty() {
+            return 0;
+        }
+        let used = (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0).count();
+        // The skeletons are one more column.
+        let slot_bytes = (used + 1) * self.all_records() * size_of::<u64>();
+        (crate::limits::SHREDDED_TEXT_COPIES - 1) * self.text_bytes() + slot_bytes as u64
     }
 
     pub(crate) fn body_keys(&self) -> &[BodyKey] {
