@@ -52,10 +52,10 @@ pub(crate) const OUTLINES_MAX: usize = 131_072;
 pub(crate) const SPANSETS_MAX: usize = 64;
 /// Most traces that are checked against such a condition at once. Fewer are if memory is short.
 pub(crate) const CANDIDATES_MAX: usize = 200_000;
-/// Up to this many traces are looked up in the indexes. For more, the trace id of every span near them is read.
+/// Up to this many traces are looked up in the indexes. For more, the trace id of every span around them is read.
 pub(crate) const INDEXED_CANDIDATES_MAX: usize = 160;
-/// What is near: spans that began at most this long before or after the matches. Others are not seen by the condition.
-pub(crate) const NEAR_CANDIDATES: Duration = Duration::from_secs(3_600);
+/// A database is asked for the spans of this many traces at once. Their ids must fit into one parameter of a statement.
+pub(crate) const FETCHED_CANDIDATES_MAX: usize = 1_500;
 /// Most series of a metric over spans; with more it is cut short.
 pub const TRACE_SERIES_MAX: usize = 2_000;
 /// Most matching spans of a trace that can be returned with its summary, and most span sets.

@@ -9,12 +9,12 @@ use super::evaluate::{LeafReader, Leaves, SpanFacts, Trace};
 use super::ids::{ChosenTraces, newest};
 use super::outline::{Outline, repair_ids};
 use super::{AROUND, Chosen, TracesOrder, TracesRequest, of_trace};
-use crate::limits::{CANDIDATES_MAX, ENTRY_BYTES, INDEXED_CANDIDATES_MAX, NEAR_CANDIDATES, PIPES_GRACE};
+use crate::limits::{CANDIDATES_MAX, ENTRY_BYTES, FETCHED_CANDIDATES_MAX, INDEXED_CANDIDATES_MAX, PIPES_GRACE};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::{HashMap, HashSet};
-use model::{BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, TimeRange};
+use model::{BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, TimeRange, TraceId};
 use record_store::{RecordColumns, Snapshot};
 
 /// Filters of a query whose rarity is compared.
@@ -72,7 +72,8 @@ pub(super) fn each_candidate(
         }
         let fitting =
             usize::try_from(guard.free_bytes() / 3 / (bytes_per_trace + 3 * ENTRY_BYTES)).unwrap_or(usize::MAX);
-        request.limit = request.limit.saturating_mul(GROWTH).min(fitting).clamp(1, CANDIDATES_MAX);
+        let count_max = if snapshot.external().is_some() { FETCHED_CANDIDATES_MAX } else { CANDIDATES_MAX };
+        request.limit = request.limit.saturating_mul(GROWTH).min(fitting).clamp(1, count_max);
         found = newest(snapshot, &request, found.oldest, guard)?;
         walked.scanned += found.scanned;
     }
@@ -156,13 +157,11 @@ struct Batch {
 
 fn read(snapshot: &Snapshot, chosen: &[Chosen], leaves: &Leaves<'_>, guard: &QueryGuard) -> Result<Batch, QueryError> {
     let (Some(newest), Some(oldest)) = (chosen.first(), chosen.last()) else { return Ok(Batch::default()) };
-    let (filter, reach) = match chosen.len() <= INDEXED_CANDIDATES_MAX {
-        true => (Filter::Or(chosen.iter().filter_map(|one| of_trace(&one.trace_id)).collect()), AROUND),
-        false => (Filter::All, NEAR_CANDIDATES),
-    };
-    let (start, end) = (Timestamp(oldest.time).saturating_sub(reach), Timestamp(newest.time).saturating_add(reach));
+    let start = Timestamp(oldest.time).saturating_sub(AROUND);
+    let end = Timestamp(newest.time).saturating_add(AROUND);
     let places: HashMap<[u8; 16], usize> = chosen.iter().map(|one| one.trace_id).zip(0..).collect();
     let make = || Ok(Gatherer { places: &places, reader: leaves.reader()?, batch: Batch::default() });
+    let filter = filter_for(snapshot, chosen);
     // Traces that were found in time are checked even after the deadline.
     let scan = scan_all(snapshot, &filter, TimeRange { start, end }, &guard.later(PIPES_GRACE), make)?;
     let mut all = Batch { cut_short: scan.cut_short, memory: scan.memory, ..Batch::default() };
@@ -173,6 +172,19 @@ fn read(snapshot: &Snapshot, chosen: &[Chosen], leaves: &Leaves<'_>, guard: &Que
         all.facts.append(facts);
     }
     Ok(all)
+}
+
+/// A filter that all spans of these traces match.
+fn filter_for(snapshot: &Snapshot, chosen: &[Chosen]) -> Filter {
+    if chosen.len() <= INDEXED_CANDIDATES_MAX {
+        return Filter::Or(chosen.iter().filter_map(|one| of_trace(&one.trace_id)).collect());
+    }
+    if snapshot.external().is_none() {
+        return Filter::All;
+    }
+    // A database would otherwise send every span of two days.
+    let ids = chosen.iter().filter_map(|one| TraceId::new(one.trace_id));
+    Filter::OneOf { field: Field::TraceId, values: ids.map(|id| id.to_string().into()).collect() }
 }
 
 impl Batch {

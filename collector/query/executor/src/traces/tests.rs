@@ -178,3 +178,21 @@ fn a_trace_without_its_root_is_named_by_its_first_span() {
         }
     }
 }
+
+#[test]
+fn a_structural_query_sees_far_spans_however_many_candidates_it_has() {
+    const HOUR: i64 = 3_600_000_000_000;
+    let orders = (1..=250).map(|trace| span("shop", "order", (trace, 1, 0), 30 * HOUR + i64::from(trace), 5));
+    let hours = |trace: u8| [8, 28, 30, 32, 53][usize::from(trace) % 5];
+    let bills = (1..=250).map(|trace| span("bank", "bill", (trace, 2, 1), hours(trace) * HOUR, 5));
+    let requests = [orders.collect(), bills.collect()];
+    for is_sealed in [false, true] {
+        let snapshot = stored(&requests, is_sealed);
+        for (query, count) in [(r#"{name="order"} > {}"#, 250), (r#"{} !< {name="order"}"#, 0)] {
+            let query = search_lang::traceql::parse(query).unwrap().spanset;
+            let request = SpansetsRequest { query, range: TimeRange::ALL, limit: 300, spans_max: 1 };
+            let found = spansets(&snapshot, &request, &unlimited_guard()).unwrap();
+            assert_eq!((found.traces.len(), found.cut_short), (count, None));
+        }
+    }
+}
