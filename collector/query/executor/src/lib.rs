@@ -16,6 +16,7 @@
 //! `pipeline.rs`. LogQL starts at [`lines`].
 
 mod arrivals;
+mod compensated_sum;
 mod context;
 mod export;
 mod fields;

@@ -446,3 +446,20 @@ fn a_stream_label_after_a_parser_is_found_in_parts_that_overlap_in_time() {
         assert_eq!(Vec::from_iter(result.records.iter().map(|record| record.position.time.0)), [*time], "{pod}");
     }
 }
+
+#[test]
+fn sums_and_averages_do_not_depend_on_the_order_or_the_place_of_their_lines() {
+    let mut chance = testkit::faulty_disk::Chance::new(7);
+    let lines: Vec<String> =
+        (0..300).map(|_| format!("took={}.{:03}", chance.index(900), chance.index(1_000))).collect();
+    let forward = numbered(lines.iter().map(|line| record(line)).collect());
+    let backward = numbered(lines.iter().rev().map(|line| record(line)).collect());
+    let snapshots = [snapshot_of(&forward), sealed_snapshot_of(&forward), snapshot_of(&backward)];
+    for function in [RangeFunction::Sum, RangeFunction::Average] {
+        let windows = Windows::of(TimeRange::ALL);
+        let results =
+            snapshots.each_ref().map(|snapshot| counted(snapshot, "{} | logfmt | unwrap took", &[], function, windows));
+        assert_eq!(results[0].len(), 1);
+        assert!(results.iter().all(|result| *result == results[0]), "{results:?}");
+    }
+}

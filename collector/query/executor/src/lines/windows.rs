@@ -3,6 +3,7 @@
 //! The starts and ends of all windows divide time into cells: the records of a cell are in the same windows. A record is
 //! counted once, in its cell, and each window then adds up its cells. Only a [`Statistic`] keeps the value of each record.
 
+use crate::compensated_sum::CompensatedSum;
 use basics::Timestamp;
 use logql::{RangeFunction, Statistic};
 use model::TimeRange;
@@ -78,38 +79,41 @@ impl Windows {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Figure {
     count: f64,
-    sum: f64,
+    sum: CompensatedSum,
     min: f64,
     max: f64,
 }
 
 impl Figure {
-    pub(super) const EMPTY: Figure = Figure { count: 0.0, sum: 0.0, min: f64::NAN, max: f64::NAN };
+    pub(super) const EMPTY: Figure = Figure { count: 0.0, sum: CompensatedSum::new(0.0), min: f64::NAN, max: f64::NAN };
 
     pub(super) fn of(value: f64) -> Figure {
-        Figure { count: 1.0, sum: value, min: value, max: value }
+        Figure { count: 1.0, sum: CompensatedSum::new(value), min: value, max: value }
     }
 
     #[inline]
     pub(super) fn add(&mut self, value: f64) {
-        (self.count, self.sum) = (self.count + 1.0, self.sum + value);
+        self.count += 1.0;
+        self.sum = self.sum.plus(CompensatedSum::new(value));
         if !(self.min..=self.max).contains(&value) {
             (self.min, self.max) = (self.min.min(value), self.max.max(value));
         }
     }
 
     pub(super) fn and(self, other: Figure) -> Figure {
-        let (count, sum) = (self.count + other.count, self.sum + other.sum);
+        let count = self.count + other.count;
+        let sum = self.sum.plus(other.sum);
         Figure { count, sum, min: self.min.min(other.min), max: self.max.max(other.max) }
     }
 
     /// The values are numbers of lines, bytes or unwrapped values, as the function needs them; or the one result of a
     /// [`Statistic`].
     pub(super) fn value(self, function: RangeFunction, length: Duration) -> f64 {
+        let sum = self.sum.total();
         match function {
-            RangeFunction::Count | RangeFunction::Bytes | RangeFunction::Sum | RangeFunction::OfEach(_) => self.sum,
-            RangeFunction::Rate | RangeFunction::BytesRate | RangeFunction::SumRate => self.sum / length.as_secs_f64(),
-            RangeFunction::Average => self.sum / self.count,
+            RangeFunction::Count | RangeFunction::Bytes | RangeFunction::Sum | RangeFunction::OfEach(_) => sum,
+            RangeFunction::Rate | RangeFunction::BytesRate | RangeFunction::SumRate => sum / length.as_secs_f64(),
+            RangeFunction::Average => sum / self.count,
             RangeFunction::Min => self.min,
             RangeFunction::Max => self.max,
         }

@@ -8,6 +8,7 @@
 use super::clocks::Clocks;
 use super::outline::Outline;
 use super::relations::Tree;
+use crate::compensated_sum::CompensatedSum;
 use crate::limits::SPANSETS_MAX;
 use crate::pipeline::{Cell, View, touch_fields};
 use crate::scan::Matches;
@@ -395,30 +396,30 @@ fn order(left: &Value, right: &Value) -> Option<Ordering> {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Figure {
     pub(super) count: f64,
-    sum: f64,
+    sum: CompensatedSum,
     /// The least and the greatest.
     range: Option<(f64, f64)>,
 }
 
 impl Figure {
     pub(super) fn add(&mut self, number: f64) {
-        self.absorb(Figure { count: 1.0, sum: number, range: Some((number, number)) });
+        self.absorb(Figure { count: 1.0, sum: CompensatedSum::new(number), range: Some((number, number)) });
     }
 
     pub(super) fn absorb(&mut self, other: Figure) {
         let ranges = self.range.into_iter().chain(other.range);
         let range = ranges.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
-        *self = Figure { count: self.count + other.count, sum: self.sum + other.sum, range };
+        *self = Figure { count: self.count + other.count, sum: self.sum.plus(other.sum), range };
     }
 
     /// Without numbers there is only a count.
     pub(super) fn value(self, aggregate: Aggregate) -> Option<f64> {
         match aggregate {
             Aggregate::Count => Some(self.count),
-            Aggregate::Sum => self.range.map(|_| self.sum),
+            Aggregate::Sum => self.range.map(|_| self.sum.total()),
             Aggregate::Min => self.range.map(|(min, _)| min),
             Aggregate::Max => self.range.map(|(_, max)| max),
-            Aggregate::Average => self.range.map(|_| self.sum / self.count),
+            Aggregate::Average => self.range.map(|_| self.sum.total() / self.count),
         }
     }
 }
