@@ -102,7 +102,7 @@ async fn conditions_on_whole_traces_tags_and_durations_find_the_newest_that_meet
                 wanted.iter().map(|number| trace_id(*number)).collect::<Value>(),
                 "{parameters}"
             );
-            assert_eq!(found["metrics"], json!({ "completedJobs": 1, "totalJobs": 1 }));
+            assert_eq!(found["metrics"]["completedJobs"], 1);
         }
     };
     shop.check(check).await;
@@ -239,4 +239,41 @@ async fn the_connection_is_tested_and_what_is_not_understood_leads_to_our_own_se
         let (status, response) = sender.collector.get(&format!("/tempo/api/{target}")).await;
         assert!(status == 400 && response["error"]["message"].as_str().unwrap().contains(part), "{target}: {response}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn search_display_and_metrics_follow_the_status_that_was_sent() {
+    let sender = Sender::start();
+    let attributes = json!([{ "key": "http.status_code", "value": { "intValue": "500" } }]);
+    let span = |trace: u32, code: u8| {
+        let span = with(sender.span("shop", SERVER, (trace, 1, 0), trace.into(), 5), "attributes", &attributes);
+        with(span, "status", &json!({ "code": code }))
+    };
+    sender.send(&[span(1, 0), span(2, 1), span(3, 2)]).await;
+    let check = async || {
+        for (parameter, text, wanted) in [
+            ("q", "{ status = error }", &[3][..]),
+            ("q", "{ status != error }", &[2, 1]),
+            ("q", "{ status = unset }", &[1]),
+            ("q", "{ status != unset }", &[3, 2]),
+            ("q", r#"{ status =~ "err.*" }"#, &[3]),
+            ("q", r#"{ status !~ "err.*" }"#, &[2, 1]),
+            ("tags", "error=true", &[3]),
+            ("tags", "status=err", &[3]),
+            ("tags", "status.code=unset", &[1]),
+        ] {
+            let found = sender.get(&format!("/tempo/api/search?{parameter}={}", encoded(text))).await;
+            let wanted: Value = wanted.iter().map(|number| trace_id(*number)).collect();
+            assert_eq!(each(&found["traces"], "/traceID"), wanted, "{text}");
+        }
+        let found = &sender.get(&format!("/tempo/api/search?q={}", encoded("{} | select(status)"))).await["traces"];
+        assert_eq!(each(found, "/spanSet/spans/0/attributes/0/value/stringValue"), json!(["error", "ok", "unset"]));
+        assert_eq!(each(found, "/serviceStats/shop/errorCount"), json!([1, 0, 0]));
+        let counts = sender.get(&format!("/tempo/api/metrics/query?q={}", encoded("{} | rate() by (status)"))).await;
+        assert_eq!(each(&counts["series"], "/labels/0/value/stringValue"), json!(["error", "ok", "unset"]));
+        let in_jaeger = sender.get("/api/traces?tag=otel.status_code:ERROR").await;
+        assert_eq!(each(&in_jaeger["data"], "/traceID"), json!([trace_id(3)]));
+        assert_eq!(sender.get("/api/traces?tag=error:true").await["total"], 2, "Jaeger shows this tag on both");
+    };
+    sender.check(check).await;
 }

@@ -303,6 +303,17 @@ impl<'a> SpanView<'a> {
         SpanStatus::from_number(u32::from(self.statuses()[row]))
     }
 
+    /// The bits of the [`AddedAttributes`] of each span.
+    pub fn added_sets(&self) -> &'a [u8] {
+        own::<UInt8Array>(self.batch, spans::ADDED).values()
+    }
+
+    /// The status that the sender of a span gave it; see [`Span::sent_status`].
+    pub fn sent_status(&self, row: usize) -> SpanStatus {
+        let is_derived = AddedAttributes(self.added_sets()[row]).has(AddedAttribute::Failure);
+        if is_derived { SpanStatus::Unset } else { self.status(row) }
+    }
+
     /// Span ids of the parents; all zero = none.
     pub fn parent_span_ids(&self) -> &'a FixedSizeBinaryArray {
         own(self.batch, spans::PARENT_SPAN_ID)
@@ -315,7 +326,7 @@ impl<'a> SpanView<'a> {
 
     /// The values of one of the fields that are kept as attributes. No attribute is read when no span has it.
     pub fn added(&self, attribute: AddedAttribute) -> AddedColumn<'a> {
-        let sets = own::<UInt8Array>(self.batch, spans::ADDED).values();
+        let sets = self.added_sets();
         let bit = AddedAttributes::default().with(attribute).0;
         let is_used = sets.iter().fold(0, |all, set| all | set) & bit != 0;
         let columns = is_used.then(|| (self.batch.attribute_columns(attribute.key()).collect(), self.batch.rest()));
@@ -329,7 +340,7 @@ impl<'a> SpanView<'a> {
             parent_span_id: self.parent_span_id(row),
             kind: self.kind(row),
             status: self.status(row),
-            added: AddedAttributes(own::<UInt8Array>(self.batch, spans::ADDED).values()[row]),
+            added: AddedAttributes(self.added_sets()[row]),
         }
     }
 }

@@ -24,6 +24,7 @@ use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField,
 use record_store::Snapshot;
 use render::JaegerTrace;
 use schemars::JsonSchema;
+use search_lang::traceql::with_sent_status;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 use service::ApiError;
@@ -445,7 +446,7 @@ fn tag(name: &str, value: &str) -> Filter {
     match name {
         "error" if value == "true" => status("error"),
         "error" if value == "false" => Filter::Not(Box::new(status("error"))),
-        "otel.status_code" => status(&value.to_ascii_lowercase()),
+        "otel.status_code" => with_sent_status(status(&value.to_ascii_lowercase())),
         "span.kind" => equals(Field::Record(RecordField::Kind)),
         "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName),
         _ => equals(Field::Attribute(name.into())),

@@ -13,7 +13,7 @@ use crate::limits::SPANSETS_MAX;
 use crate::pipeline::{Cell, View, touch_fields};
 use crate::scan::Matches;
 use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Stop};
-use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, Value};
+use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, SpanStatus, Spanset, Value};
 use record_store::RecordColumns;
 use std::cell::OnceCell;
 use std::cmp::Ordering;
@@ -104,12 +104,16 @@ impl LeafReader<'_> {
     }
 }
 
-/// In TraceQL every span has a status and a kind.
+/// In TraceQL every span has a status and a kind. Its status is the one that was sent.
 fn value_of(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
+    if *field == Field::Record(RecordField::Status)
+        && columns.spans().is_some_and(|spans| spans.sent_status(row) == SpanStatus::Unset)
+    {
+        return Ok(Value::Str("unset".into()));
+    }
     Ok(match (View::stored(columns, row).value(field, guard)?, field) {
         (Cell::Value(value), _) => value,
         (Cell::Duration(nanos), _) => Value::Int(nanos),
-        (Cell::Missing, Field::Record(RecordField::Status)) => Value::Str("unset".into()),
         (Cell::Missing, Field::Record(RecordField::Kind)) => Value::Str("unspecified".into()),
         (Cell::Missing | Cell::Time(_), _) => Value::Empty,
     })

@@ -21,6 +21,8 @@ pub(super) struct Outline {
     pub(super) arrival: (u64, CollectorId),
     pub(super) kind: SpanKind,
     pub(super) is_error: bool,
+    /// Its sender gave it the status of an error.
+    pub(super) is_sent_error: bool,
     /// It matches the filter of a search.
     pub(super) is_match: bool,
     /// Where its reader keeps more about it.
@@ -43,6 +45,7 @@ impl Outline {
             arrival: (record.position.sequence, record.position.collector),
             kind: span.kind,
             is_error: span.status == SpanStatus::Error,
+            is_sent_error: span.sent_status() == SpanStatus::Error,
             is_match: false,
             place: 0,
             stream: record.stream.clone(),
@@ -60,6 +63,7 @@ impl Outline {
         if let Some(spans) = columns.spans() {
             spans.durations();
             spans.statuses();
+            spans.added_sets();
             spans.kinds();
             spans.parent_span_ids();
         }
@@ -75,6 +79,7 @@ impl Outline {
             arrival: (batch.sequences()[row], batch.collector()),
             kind: spans.kind(row),
             is_error: spans.status(row) == SpanStatus::Error,
+            is_sent_error: spans.sent_status(row) == SpanStatus::Error,
             is_match: false,
             place: 0,
             stream: batch.streams()[batch.stream_indexes()[row] as usize].clone(),

@@ -59,6 +59,24 @@ pub struct ServiceShare {
     pub spans: u64,
     /// Those that failed.
     pub errors: u64,
+    /// Those of them that were sent with the status of an error.
+    pub sent_errors: u64,
+}
+
+/// The counts of a [`ServiceShare`].
+#[derive(Debug, Clone, Copy, Default)]
+struct ShareCounts {
+    spans: u64,
+    errors: u64,
+    sent_errors: u64,
+}
+
+impl ShareCounts {
+    fn absorb(&mut self, other: ShareCounts) {
+        self.spans += other.spans;
+        self.errors += other.errors;
+        self.sent_errors += other.sent_errors;
+    }
 }
 
 /// The least span names its trace: one without a parent, then the earliest, then the longest.
@@ -93,8 +111,7 @@ pub(super) struct Draft {
     spans: u64,
     errors: u64,
     matched: u64,
-    /// Each with its spans, and those that failed.
-    services: Vec<(ServiceId, u64, u64)>,
+    services: Vec<(ServiceId, ShareCounts)>,
     /// All of its spans, unless they are too many.
     outlines: Vec<Outline>,
 }
@@ -107,13 +124,16 @@ impl Draft {
         self.spans += 1;
         self.errors += u64::from(span.is_error);
         self.matched += u64::from(span.is_match);
-        self.share(service, 1, u64::from(span.is_error));
+        self.share(
+            service,
+            ShareCounts { spans: 1, errors: span.is_error.into(), sent_errors: span.is_sent_error.into() },
+        );
     }
 
-    fn share(&mut self, service: &ServiceId, spans: u64, errors: u64) {
-        match self.services.iter_mut().find(|(known, ..)| known == service) {
-            Some((_, all, failed)) => (*all, *failed) = (*all + spans, *failed + errors),
-            None => self.services.push((service.clone(), spans, errors)),
+    fn share(&mut self, service: &ServiceId, counts: ShareCounts) {
+        match self.services.iter_mut().find(|(known, _)| known == service) {
+            Some((_, known)) => known.absorb(counts),
+            None => self.services.push((service.clone(), counts)),
         }
     }
 
@@ -129,7 +149,9 @@ impl Draft {
         self.errors += other.errors;
         self.matched += other.matched;
         self.outlines.extend(other.outlines);
-        other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
+        for (service, counts) in &other.services {
+            self.share(service, *counts);
+        }
         if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
             self.named_by = other.named_by;
         }
@@ -158,12 +180,16 @@ impl Draft {
         let has_all = spans.len() as u64 == self.spans;
         repair_ids(&mut spans);
         let clock_skews = if has_all { self.recount(spans, names) } else { Vec::new() };
-        let mut by_label: BTreeMap<Box<str>, (u64, u64)> = BTreeMap::new();
-        for (service, spans, errors) in &self.services {
-            let (all, failed) = by_label.entry(names.label(service)).or_default();
-            (*all, *failed) = (*all + spans, *failed + errors);
+        let mut by_label: BTreeMap<Box<str>, ShareCounts> = BTreeMap::new();
+        for (service, counts) in &self.services {
+            by_label.entry(names.label(service)).or_default().absorb(*counts);
         }
-        let share = |(service, (spans, errors))| ServiceShare { service, spans, errors };
+        let share = |(service, ShareCounts { spans, errors, sent_errors })| ServiceShare {
+            service,
+            spans,
+            errors,
+            sent_errors,
+        };
         let mut services: Vec<ServiceShare> = by_label.into_iter().map(share).collect();
         services.sort_by_key(|share| Reverse(share.spans));
         let (rank, service, span) = self.named_by?;

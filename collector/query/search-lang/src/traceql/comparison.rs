@@ -3,6 +3,7 @@
 //! As in Tempo, a regular expression must match the whole value, and `!=` and `!~` need the attribute to exist.
 
 use super::attribute::Subject;
+use super::status::{with_sent_status, without_sent_status};
 use super::token::Token;
 use super::unsupported;
 use crate::error::SearchLangError;
@@ -171,6 +172,11 @@ fn on_field(
             }
         }
         (Operator::Compare(_), ..) => return Err(invalid("status and kind can only be compared with = or !=")),
+    };
+    let holds = match field {
+        Field::Record(RecordField::Status) if text == "unset" => without_sent_status(),
+        Field::Record(RecordField::Status) => with_sent_status(holds),
+        _ => holds,
     };
     Ok(match operator {
         Operator::NotEqual | Operator::MatchesNot if keywords.is_some() || is_message => not(holds),

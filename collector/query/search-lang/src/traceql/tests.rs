@@ -24,13 +24,10 @@ fn selectors_are_the_filters_of_our_own_search() {
     check("{}", "");
     check("{ true } with (most_recent=true) // newest", "");
     check(r#"{resource.service.name="cart"&&name=`GET /a`}"#, r#"service=cart name="GET /a""#);
-    check(
-        "{ status = error || kind = server && span:duration >= 1.5s }",
-        "(status=error OR kind=server) duration>=1.5s",
-    );
+    check("{ name = \"a\" || kind = server && span:duration >= 1.5s }", "(name=a OR kind=server) duration>=1.5s");
     check("{ !(.http.status_code < 500) && -1.5 < .x }", "NOT http.status_code<500 x>-1.5");
     check("{ duration > .5s && -.25 < .x && .5xx = .5 }", r#"duration>0.5s x>-0.25 "5xx"=0.5"#);
-    check("{ status != error && kind = unspecified }", "NOT status=error NOT kind:*");
+    check("{ kind != client && kind = unspecified }", "NOT kind=client NOT kind:*");
     check(r#"{ ."my \"key\"".b = "a\\b" }"#, r#""my \"key\".b"="a\\b""#);
     check("{ .a != 1 } | { .b = nil } | { .c/d != nil }", "a:* NOT a=1 NOT b:* c/d:*");
     check(r#"{ .url =~ "a\\.b|c\d" }"#, r"url:/^(?s:a\.b|c\d)$/");

@@ -14,7 +14,7 @@ use model::{
     SpanStatus, Spanset, Term, TextTarget, TraceId, Value,
 };
 use schemars::JsonSchema;
-use search_lang::traceql::{Attribute, Subject};
+use search_lang::traceql::{Attribute, Subject, with_sent_status, without_sent_status};
 use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::json::Text;
@@ -174,10 +174,11 @@ fn tag(key: &str, value: &str) -> SpanExpr {
     };
     let status = Field::Record(RecordField::Status);
     match (super::tags::named_in_v1(key).subject, (key, value)) {
-        (_, ("error", "true")) => SpanExpr::Matches(Filter::Equals { field: status, value: "error".into() }),
-        (Subject::Span(field), (_, "unset")) if field == status => {
-            SpanExpr::Matches(Filter::Not(Box::new(Filter::Exists(status))))
+        (_, ("error", "true")) => {
+            SpanExpr::Matches(with_sent_status(Filter::Equals { field: status, value: "error".into() }))
         }
+        (Subject::Span(field), (_, "unset")) if field == status => SpanExpr::Matches(without_sent_status()),
+        (Subject::Span(field), _) if field == status => SpanExpr::Matches(with_sent_status(contains(field))),
         (Subject::Span(field), _) => SpanExpr::Matches(contains(field)),
         (Subject::Root(field), _) => SpanExpr::RootMatches(contains(field)),
         (Subject::TraceDuration | Subject::ChildCount | Subject::NestedSetParent, _) => {
@@ -211,7 +212,7 @@ fn shown<'a>(
     let stats = trace
         .services
         .iter()
-        .map(|of| (&*of.service, TempoServiceStats { span_count: of.spans, error_count: of.errors }));
+        .map(|of| (&*of.service, TempoServiceStats { span_count: of.spans, error_count: of.sent_errors }));
     TempoTrace {
         trace_id: Text(trace.trace_id),
         root_service_name: root.map_or("", |root| &root.service),
@@ -242,7 +243,7 @@ fn value_of(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Optio
         Field::Service => labels.get(stream).or(stream.service())?.to_owned(),
         Field::ScopeName => stream.scope_name.to_string(),
         Field::Record(RecordField::ScopeVersion) => stream.scope_version.to_string(),
-        Field::Record(RecordField::Status) => status_name(span.status).to_owned(),
+        Field::Record(RecordField::Status) => status_name(span.sent_status()).to_owned(),
         Field::Record(RecordField::Kind) => kind_name(span.kind).to_owned(),
         Field::Record(RecordField::ParentSpanId) => span.parent_span_id?.to_string(),
         _ => return None,
