@@ -277,3 +277,23 @@ async fn search_display_and_metrics_follow_the_status_that_was_sent() {
     };
     sender.check(check).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_negation_needs_its_attribute_and_one_event_that_differs() {
+    let sender = Sender::start();
+    let span = |trace: u32, flags: &[bool], events: &[&str]| {
+        let mut span = sender.span("shop", SERVER, (trace, 1, 0), trace.into(), 5);
+        span["attributes"] = flags.iter().map(|flag| json!({ "key": "hit", "value": { "boolValue": flag } })).collect();
+        let event = |(number, name): (u8, &&str)| json!({ "name": name, "attributes": [{ "key": "try", "value": { "intValue": number } }] });
+        span["events"] = (1..).zip(events).map(event).collect();
+        span
+    };
+    sender.send(&[span(1, &[true], &["retry"]), span(2, &[false], &["retry", "done"]), span(3, &[], &[])]).await;
+    let check = async || {
+        for query in ["{ !span.hit }", r#"{ event:name != "retry" }"#, "{ event.try != 1 }"] {
+            let found = sender.get(&format!("/tempo/api/search?q={}", encoded(query))).await;
+            assert_eq!(each(&found["traces"], "/traceID"), json!([trace_id(2)]), "{query}");
+        }
+    };
+    sender.check(check).await;
+}

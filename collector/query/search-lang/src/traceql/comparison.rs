@@ -180,9 +180,29 @@ fn on_field(
     };
     Ok(match operator {
         Operator::NotEqual | Operator::MatchesNot if keywords.is_some() || is_message => not(holds),
+        Operator::NotEqual if is_of_events_or_links(field) => {
+            Filter::Or(vec![Filter::And(vec![exists, not(holds)]), has_other_value(field, value, text)])
+        }
         Operator::NotEqual | Operator::MatchesNot => Filter::And(vec![exists, not(holds)]),
         Operator::Equal | Operator::Matches | Operator::Compare(_) => holds,
     })
+}
+
+fn is_of_events_or_links(field: &Field) -> bool {
+    matches!(field, Field::Attribute(key) if key.starts_with("events.") || key.starts_with("links."))
+}
+
+/// The spans in which one of the values of a field differs from a constant, even if another equals it.
+fn has_other_value(field: &Field, value: &Token<'_>, text: &str) -> Filter {
+    let literal = match (value, Literal::number(text)) {
+        (Token::Text(_), _) => Literal::Text(whole_id(field, text).into()),
+        (_, Some(number)) => number,
+        (Token::Word("true"), None) => return Filter::Equals { field: field.clone(), value: "false".into() },
+        (Token::Word("false"), None) => return Filter::Equals { field: field.clone(), value: "true".into() },
+        (_, None) => Amount::parse(text).map_or_else(|| Literal::Text(text.into()), Literal::Amount),
+    };
+    let compared = |comparison| Filter::Compare { field: field.clone(), comparison, literal: literal.clone() };
+    Filter::Or(vec![compared(Comparison::Less), compared(Comparison::Greater)])
 }
 
 /// The names in an expression such as `cart\.shop|pay`, which Grafana writes when several services are chosen. Only a whole

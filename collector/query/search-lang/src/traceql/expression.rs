@@ -192,11 +192,7 @@ impl Parser<'_> {
         let span = self.span();
         if self.take("!") {
             let inner = self.nested(|parser| parser.arithmetic(1))?;
-            let negated = match self.truth(inner)? {
-                SpanExpr::Matches(filter) => SpanExpr::Matches(Filter::Not(Box::new(filter))),
-                other => SpanExpr::Not(Box::new(other)),
-            };
-            return Ok((Part::Condition(negated), span.start..self.end));
+            return Ok((Part::Condition(self.negated(inner)?), span.start..self.end));
         }
         if self.take("-") {
             let inner = self.nested(|parser| parser.arithmetic(1))?;
@@ -239,6 +235,18 @@ impl Parser<'_> {
         self.is_of_set = true;
         self.expect(")")?;
         Ok(Part::Number(SpanExpr::Aggregate(self.text[span.start..self.end].into(), aggregate, Box::new(of))))
+    }
+
+    /// An attribute alone is compared with `false`, so a span without it does not match.
+    fn negated(&mut self, operand: Operand) -> Parsed<SpanExpr> {
+        if let Part::Attribute(Subject::Span(Field::Attribute(_) | Field::Scoped(..))) = operand.0 {
+            let constant = (Part::Word("false".into()), operand.1.clone());
+            return self.compared(operand, Operator::Equal, constant);
+        }
+        Ok(match self.truth(operand)? {
+            SpanExpr::Matches(filter) => SpanExpr::Matches(Filter::Not(Box::new(filter))),
+            other => SpanExpr::Not(Box::new(other)),
+        })
     }
 
     /// An attribute alone is compared with `true`.
