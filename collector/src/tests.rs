@@ -10,6 +10,7 @@ pub(crate) mod harness;
 mod hostile_input;
 mod incomplete_results;
 mod late_metrics;
+mod loki_streams;
 mod long_responses;
 mod metric_senders;
 mod metrics;

@@ -198,7 +198,7 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
     assert_eq!(categorized["data"]["encodingFlags"], json!(["categorize-labels"]));
     assert_eq!(categorized["data"]["result"], json!([{ "stream": stream, "values": [value] }]));
     let plain = &shop.loki("query_range", &[("query", &query)], &[])["data"]["result"][0];
-    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (8, &json!([[time, line]])));
+    assert_eq!((plain["stream"].as_object().unwrap().len(), &plain["values"]), (7, &json!([[time, line]])));
 
     let of_another_tenant = shop.loki("query_range", &[("query", "{}")], &[("x-scope-orgid", "_self")]);
     assert_eq!(of_another_tenant["data"]["result"], json!([]));

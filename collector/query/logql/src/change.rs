@@ -11,7 +11,7 @@ pub(crate) use json::json_path;
 pub(crate) use pattern::Pattern;
 pub(crate) use template::Template;
 
-use crate::entry::{ERROR, Entry};
+use crate::entry::{ERROR, Entry, LabelKind};
 use crate::query::Test;
 use model::{Amount, AmountKind, InterruptibleRegex, Spend};
 
@@ -35,6 +35,8 @@ pub(crate) enum Action {
     LabelFormat(Vec<LabelFormat>),
     Drop(Vec<LabelChoice>),
     Keep(Vec<LabelChoice>),
+    /// Drops these labels where they are [`LabelKind::Derived`]. No query writes this stage.
+    DropDerived(Vec<&'static str>),
     Decolorize,
     Unwrap(Box<str>, Conversion),
 }
@@ -113,6 +115,9 @@ impl Change {
                 let kept = chosen(choices, entry, spend)?;
                 entry.labels.retain(|name, _| name.starts_with("__error") || kept.contains(&&**name));
             }
+            Action::DropDerived(names) => {
+                entry.labels.retain(|name, (_, kind)| *kind != LabelKind::Derived || !names.contains(&&**name));
+            }
             Action::Decolorize => new_line = line.contains('\x1b').then(|| without_colors(&line)),
             Action::Unwrap(name, conversion) => {
                 if let Some((value, _)) = entry.labels.remove(&**name) {
@@ -151,6 +156,7 @@ impl Change {
             }
             Action::Drop(choices) => choices.iter().any(|choice| *choice.name == *name),
             Action::Keep(choices) => !choices.iter().any(|choice| *choice.name == *name && choice.test.is_none()),
+            Action::DropDerived(names) => names.contains(&name),
             Action::Unwrap(unwrapped, _) => is_error || **unwrapped == *name,
             Action::LineFormat(_) => is_error,
             Action::Decolorize => false,

@@ -1,6 +1,7 @@
 //! A record as Loki shows it: a line, and labels whose values are texts.
 //!
 //! The service and the attributes of the resource are the labels of the stream. All else is structured metadata, the level too.
+//! Metadata that ingestion may have read from the line is [`LabelKind::Derived`].
 //! A label with an empty value is the same as none.
 
 use crate::labels::{DETECTED_LEVEL, SERVICE_NAME, TAKEN_SUFFIX, UNKNOWN_LEVEL, label_name, sanitized};
@@ -16,6 +17,18 @@ pub(crate) const ERROR: &str = "__error__";
 /// The labels of a record's own fields, other than its level.
 pub(crate) const RECORD_LABELS: [&str; 5] = ["trace_id", "span_id", "event_name", "severity_text", "severity_number"];
 
+/// The labels that can be [`LabelKind::Derived`].
+pub(crate) const DERIVED_LABELS: [&str; 8] = [
+    DETECTED_LEVEL,
+    "severity_text",
+    "severity_number",
+    "trace_id",
+    "span_id",
+    "exception_type",
+    "exception_message",
+    "exception_stacktrace",
+];
+
 /// Where a label comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LabelKind {
@@ -23,6 +36,8 @@ pub enum LabelKind {
     Stream,
     /// From the record: structured metadata.
     Metadata,
+    /// Structured metadata that the sender may not have sent as such, so it must not tell series or streams apart.
+    Derived,
     /// From a stage of the query.
     Parsed,
 }
@@ -72,9 +87,28 @@ impl<'r> Entry<'r> {
             if record.severity.0 == 0 { "".into() } else { record.severity.0.to_string().into() },
         ];
         let entry = Entry::labelled(&record.stream, record.severity.level(), own, &record.attributes);
-        let entry =
+        let mut entry =
             Entry { line: text_of(&record.body), time: record.position.time, now: record.position.time, ..entry };
+        entry.mark_derived(record);
         Entry { text_bytes_max: 2 * entry.bytes() + TEMPLATE_MORE_BYTES_MAX, ..entry }
+    }
+
+    /// A stored record does not say which of its fields were read from its line, so this marks those that may have been.
+    fn mark_derived(&mut self, record: &Record) {
+        for name in DERIVED_LABELS {
+            let Some((value, kind @ LabelKind::Metadata)) = self.labels.get_mut(name) else { continue };
+            let is_sent_by_name = record.attributes.iter().any(|(key, _)| **key == *name);
+            let is_derived = match name {
+                // A short id is padded with zeros.
+                "trace_id" | "span_id" => self.line.contains(value.trim_start_matches('0')),
+                // A logging library names its logger, and sends exceptions as attributes.
+                _ if name.starts_with("exception_") => record.stream.scope_name.is_empty(),
+                _ => true,
+            };
+            if is_derived && !is_sent_by_name {
+                *kind = LabelKind::Derived;
+            }
+        }
     }
 
     /// The entry of a line without labels.
@@ -144,6 +178,13 @@ impl<'r> Entry<'r> {
     /// labels the first stays.
     pub(crate) fn extract(&mut self, key: &str, value: &str) {
         let mut name = sanitized(key).into_owned();
+        // The parser has found the field from which the label was derived, so the two do not conflict.
+        if let Some((known, kind @ LabelKind::Derived)) = self.labels.get_mut(&*name)
+            && known == value
+            && RECORD_LABELS.contains(&&*name)
+        {
+            *kind = LabelKind::Parsed;
+        }
         if self.labels.get(&*name).is_some_and(|(_, kind)| *kind != LabelKind::Parsed) {
             name.push_str(TAKEN_SUFFIX);
         }

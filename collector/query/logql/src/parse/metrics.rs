@@ -5,7 +5,9 @@
 
 use super::Parser;
 use crate::change::{Action, Change};
+use crate::entry::DERIVED_LABELS;
 use crate::error::{LogqlError, unsupported};
+use crate::labels::sanitized;
 use crate::limits::RANGES_MAX;
 use crate::query::{Grouping, LogQuery, MetricQuery, RangeFunction, RangeQuery, Stage, Statistic};
 use crate::tokens::Kind;
@@ -89,6 +91,10 @@ impl Parser<'_> {
                     query.promql.push_str(&metric);
                 }
                 query.promql.push(' ');
+                if let Grouping::Without(_) = range.grouping {
+                    let unnamed = DERIVED_LABELS.into_iter().filter(|name| !self.names_label(name)).collect();
+                    range.logs.stages.push(Stage::Change(Change(Action::DropDerived(unnamed))));
+                }
                 query.ranges.push(range);
             } else if BEFORE_LABELS.contains(&&*word) && self.ahead(1).is("(") {
                 self.at += 1;
@@ -110,6 +116,15 @@ impl Parser<'_> {
             }
         }
         Ok(query)
+    }
+
+    /// Whether the query names a label anywhere, as in `by (…)`, in a filter or in an argument of `label_replace`.
+    fn names_label(&self, name: &str) -> bool {
+        self.tokens.iter().any(|token| match &token.kind {
+            Kind::Name => sanitized(token.written) == name,
+            Kind::Text(text) => text == name,
+            Kind::Number | Kind::Flag | Kind::Symbol | Kind::End => false,
+        })
     }
 
     fn check_shared(&self, word: &str) -> Result<(), LogqlError> {

@@ -131,8 +131,9 @@ impl Streams {
         labels.clear();
         value.clear();
         let of_kind = |wanted: LabelKind| {
-            let is_wanted = move |kind| kind == wanted || !is_categorized;
-            entry.labels().filter(move |(.., kind)| is_wanted(*kind)).map(|(name, value, _)| (name, value))
+            let shown =
+                entry.labels().filter(move |(name, _, kind)| shown_as(name, *kind, is_categorized) == Some(wanted));
+            shown.map(|(name, value, _)| (name, value))
         };
         serde_json::Serializer::new(labels).collect_map(of_kind(LabelKind::Stream))?;
         write!(value, "[\"{}\",", record.position.time.0)?;
@@ -164,5 +165,17 @@ impl Streams {
             }
         }
         out.write_all(b"]")
+    }
+}
+
+/// Where a response has a label. Without categories, a label can only be shown as one of the stream.
+fn shown_as(name: &str, kind: LabelKind, is_categorized: bool) -> Option<LabelKind> {
+    match kind {
+        LabelKind::Derived if is_categorized => Some(LabelKind::Metadata),
+        // Loki has the level in the stream too, and clients colour lines by it.
+        LabelKind::Derived => (name == logql::DETECTED_LEVEL).then_some(LabelKind::Stream),
+        LabelKind::Stream | LabelKind::Metadata | LabelKind::Parsed => {
+            Some(if is_categorized { kind } else { LabelKind::Stream })
+        }
     }
 }
