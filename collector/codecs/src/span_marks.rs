@@ -29,6 +29,9 @@ const GRPC_SERVER_ERRORS: [(u64, &str); 6] = [
     (15, "DATA_LOSS"),
 ];
 
+/// Most statements outside spans that are compared with a later one, because they are still running when it begins.
+const RUNNING_ROOTS_MAX: usize = 64;
+
 /// What an attribute says.
 #[derive(Debug, Clone, Copy)]
 enum Meaning {
@@ -121,6 +124,7 @@ fn judge(batch: &DecodedRecords) -> (Marked, Marked) {
     }
     mark_nested(batch, &mut calls);
     mark_siblings(&mut calls);
+    mark_roots(batch, &mut calls);
     (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
 }
 
@@ -219,12 +223,7 @@ fn mark_siblings(calls: &mut [Call<'_>]) {
     let mut before: Option<&Call<'_>> = None;
     for inner in queries {
         let is_duplicate = before.is_some_and(|outer| {
-            // One of them may have a comment appended.
-            let (one, other) = (outer.facts.statement, inner.facts.statement);
-            (outer.ids.0, outer.ids.2) == (inner.ids.0, inner.ids.2)
-                && outer.stream != inner.stream
-                && inner.end <= outer.end
-                && (one.starts_with(other) || other.starts_with(one))
+            (outer.ids.0, outer.ids.2) == (inner.ids.0, inner.ids.2) && repeats_statement(outer, inner)
         });
         if is_duplicate {
             inner.uncounted = Some(DUPLICATE_CALL);
@@ -232,4 +231,42 @@ fn mark_siblings(calls: &mut [Call<'_>]) {
             before = Some(inner);
         }
     }
+}
+
+/// Outside any span, the ORM and the driver each begin a trace. Only their process and their times connect them, and threads may run
+/// one statement at the same time. So each outer span has one duplicate at most.
+fn mark_roots(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
+    let is_root_query =
+        |call: &&mut Call<'_>| *call.ids.2 == [0; 8] && !call.facts.statement.is_empty() && call.uncounted.is_none();
+    let mut queries: Vec<&mut Call<'_>> = calls.iter_mut().filter(is_root_query).collect();
+    queries.sort_unstable_by_key(|call| (call.start, std::cmp::Reverse(call.end), call.row));
+    let mut running: Vec<&Call<'_>> = Vec::new();
+    for inner in queries {
+        running.retain(|outer| outer.end >= inner.start);
+        let around = running
+            .iter()
+            .enumerate()
+            .filter(|(_, outer)| repeats_statement(outer, inner) && are_libraries_of_one_process(batch, outer, inner));
+        match around.min_by_key(|(_, outer)| outer.end).map(|(index, _)| index) {
+            Some(index) => {
+                running.swap_remove(index);
+                inner.uncounted = Some(DUPLICATE_CALL);
+            }
+            None if running.len() < RUNNING_ROOTS_MAX => running.push(inner),
+            None => {}
+        }
+    }
+}
+
+/// Whether another stream reports the statement of `outer` within its time. `inner` must not have begun before it.
+fn repeats_statement(outer: &Call<'_>, inner: &Call<'_>) -> bool {
+    let one = outer.facts.statement;
+    let other = inner.facts.statement;
+    // One of them may have a comment appended.
+    outer.stream != inner.stream && inner.end <= outer.end && (one.starts_with(other) || other.starts_with(one))
+}
+
+fn are_libraries_of_one_process(batch: &DecodedRecords, one: &Call<'_>, other: &Call<'_>) -> bool {
+    let streams = batch.streams.get(one.stream as usize).zip(batch.streams.get(other.stream as usize));
+    streams.is_some_and(|(one, other)| one.scope_name != other.scope_name && one.resource == other.resource)
 }

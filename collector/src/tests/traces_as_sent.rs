@@ -4,6 +4,7 @@ use super::harness::{Harness, JSON, post};
 use basics::Clock;
 use serde_json::{Value, json};
 use service::SystemClock;
+use std::ops::Range;
 
 pub(super) const SERVER: u8 = 2;
 pub(super) const CLIENT: u8 = 3;
@@ -193,4 +194,29 @@ async fn cut_lists_of_traces_say_so() {
         let names = sender.get(&format!("/tempo/api/search/tag/name/values?limit={limit}")).await;
         assert_eq!(names["metrics"], json!({ "completedJobs": 1, "totalJobs": jobs }));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_statement_outside_requests_counts_once_if_an_orm_and_its_driver_report_it() {
+    let sender = Sender::start();
+    let query = |service: &str, scope: &str, trace: u32, times: Range<i64>| {
+        let mut span = sender.span(service, CLIENT, (trace, 1, 0), times.start, times.end - times.start);
+        span["scope"] = json!({ "name": scope });
+        span["attributes"] = json!([{ "key": "db.statement", "value": { "stringValue": "SELECT 1" } }]);
+        span
+    };
+    let spans = [
+        // Two threads at the same time.
+        query("job", "orm", 1, 0..50),
+        query("job", "orm", 2, 1..30),
+        query("job", "driver", 3, 2..49),
+        query("job", "driver", 4, 3..29),
+        // A third that uses the driver alone, a later call, and another service.
+        query("job", "driver", 5, 4..20),
+        query("job", "driver", 6, 60..70),
+        query("mail", "orm", 7, 59..71),
+    ];
+    sender.send(&spans).await;
+    let statement = &sender.get("/api/v1/statements").await["statements"][0];
+    assert_eq!(each(&statement["services"], "/calls"), json!([4, 1]));
 }
