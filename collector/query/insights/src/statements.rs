@@ -10,6 +10,7 @@
 mod callers;
 mod catalog;
 mod normal_form;
+mod quoting;
 
 use crate::findings::query_text::{equals, of_service};
 use crate::services::{Figures, Requests};
@@ -175,18 +176,16 @@ fn statement_of(
     let mut services: Vec<(Box<str>, u64)> =
         by_label.into_iter().map(|(name, calls)| (name, calls.rounded())).collect();
     services.sort_by_key(|(_, calls)| Reverse(*calls));
-    // A line break would not survive a terminal or a search field.
-    let is_awkward = entry.sent_text.len() > EXACT_BYTES_MAX || entry.sent_text.contains(char::is_control);
-    let of_key = |key: &str| match entry.is_varied || is_awkward {
-        true => format!("{key}:/{}/", normal_form::pattern(&entry.text)),
-        false => equals(key, &entry.sent_text),
-    };
-    let ways: Vec<String> =
-        TEXT_KEYS.into_iter().zip(entry.uses_key).filter(|(_, is_used)| *is_used).map(|(key, _)| of_key(key)).collect();
+    let ways: Vec<String> = TEXT_KEYS
+        .into_iter()
+        .zip(entry.uses_key)
+        .filter(|(_, is_used)| *is_used)
+        .map(|(key, _)| condition_on(key, entry))
+        .collect();
     let mut conditions: Vec<String> = request.service.as_deref().map(of_service).into_iter().collect();
     conditions.push(if ways.len() == 1 { ways.concat() } else { format!("({})", ways.join(" OR ")) });
-    let is_shared =
-        request.database.is_some() || all.iter().any(|(other, _)| other.id != entry.id && other.text == entry.text);
+    let is_shared = request.database.is_some()
+        || all.iter().any(|(other, _)| other.id != entry.id && other.form.text == entry.form.text);
     let namespace = entry.namespace.as_deref().filter(|_| is_shared);
     conditions
         .extend(namespace.map(|name| format!("({} OR {})", equals("db.namespace", name), equals("db.name", name))));
@@ -194,7 +193,7 @@ fn statement_of(
     Statement {
         id: entry.id,
         database: entry.database.clone(),
-        text: entry.text.clone(),
+        text: entry.form.text.as_str().into(),
         figures: tally.calls.figures(),
         total_nanos: tally.nanos.rounded(),
         services,
@@ -202,6 +201,17 @@ fn statement_of(
         example: tally.slowest.and_then(|(_, time, trace_id)| Some((Timestamp(time), trace_id?))),
         query: conditions.join(" "),
     }
+}
+
+/// The condition for the spans that have a statement in this attribute. It shows none of their values.
+fn condition_on(key: &str, entry: &Entry) -> String {
+    // A line break would not survive a terminal or a search field.
+    let is_awkward = entry.sent_text.len() > EXACT_BYTES_MAX || entry.sent_text.contains(char::is_control);
+    if !entry.is_varied && !entry.form.has_literals && !is_awkward {
+        return equals(key, &entry.sent_text);
+    }
+    let patterns = normal_form::patterns(&entry.form);
+    Vec::from_iter(patterns.iter().map(|pattern| format!("{key}:/{pattern}/"))).join(" ")
 }
 
 /// The calls of one statement.

@@ -46,6 +46,16 @@ fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
 }
 
+/// Appends a regular expression for exactly this text, as it is written between slashes.
+pub(crate) fn push_literally(regex: &mut String, text: &str) {
+    for character in text.chars() {
+        if r"\/.+*?()|[]{}^$".contains(character) {
+            regex.push('\\');
+        }
+        regex.push(character);
+    }
+}
+
 /// The messages of a shape: the text between its variables, piece by piece.
 pub(crate) fn of_shape(shape: &str) -> String {
     of_texts("body", &texts_of(shape))

@@ -1,6 +1,7 @@
 //! Tells which statement a span has run, and remembers that for texts that come again.
 
-use super::normal_form::{normal_form, normal_form_of_start, numbers_in};
+use super::normal_form::{NormalForm, normal_form, normal_form_of_start, numbers_in};
+use super::quoting::Dialect;
 use crate::text_attributes::TextAttributes;
 use basics::TextHash;
 use executor::QueryGuard;
@@ -28,7 +29,7 @@ pub(super) struct Entry {
     /// Equal in all queries.
     pub(super) id: u64,
     pub(super) database: Box<str>,
-    pub(super) text: Box<str>,
+    pub(super) form: NormalForm,
     /// The text as it was first sent.
     pub(super) sent_text: Box<str>,
     /// The name of its database within the server, as it was first sent.
@@ -101,7 +102,8 @@ impl Catalog {
                 guard.spend(8 * self.key.len())?;
                 let number = self.add(text, database, held)?;
                 // A number in a quoted name is no value, so statements that differ in it must stay apart.
-                let has_number = number.is_some_and(|number| numbers_in(&self.entries[number].text).next().is_some());
+                let has_number =
+                    number.is_some_and(|number| numbers_in(&self.entries[number].form.text).next().is_some());
                 if self.remembered_bytes < REMEMBERED_BYTES_MAX && !has_number {
                     held.take(ENTRY_BYTES + self.key.len() as u64)?;
                     self.remembered_bytes += 64 + self.key.len();
@@ -124,9 +126,10 @@ impl Catalog {
         held: &mut Held<'_>,
     ) -> Result<Option<usize>, Stop> {
         let Some(database) = self.database_of(&names) else { return Ok(None) };
-        let text = if is_cut(sent) { normal_form_of_start(sent) } else { normal_form(sent) };
+        let dialect = Dialect::of_system(if names[0].is_empty() { names[1] } else { names[0] });
+        let form = if is_cut(sent) { normal_form_of_start(sent, dialect) } else { normal_form(sent, dialect) };
         let mut hasher = DefaultHasher::new();
-        (&database, &text).hash(&mut hasher);
+        (&database, &form.text).hash(&mut hasher);
         let (id, next) = (hasher.finish(), self.entries.len());
         let number = *self.by_id.entry(id).or_insert(next);
         if number == next {
@@ -134,12 +137,14 @@ impl Catalog {
             self.entries.push(Entry {
                 id,
                 database: Box::from(&*database),
-                text: text.into(),
+                form,
                 sent_text: sent.into(),
                 namespace: names[2..].iter().find(|name| !name.is_empty()).map(|name| Box::from(*name)),
                 is_varied: is_cut(sent),
                 uses_key: [false; 2],
             });
+        } else {
+            self.entries[number].form.has_inner_comment |= form.has_inner_comment;
         }
         Ok(Some(number))
     }
@@ -164,6 +169,7 @@ impl Catalog {
 impl Entry {
     pub(super) fn absorb(&mut self, other: &Entry) {
         self.is_varied |= other.is_varied || self.sent_text != other.sent_text;
+        self.form.has_inner_comment |= other.form.has_inner_comment;
         self.uses_key = [0, 1].map(|key| self.uses_key[key] || other.uses_key[key]);
     }
 }

@@ -3,108 +3,225 @@
 //! A SQL parser would refuse much of what arrives: cut statements, any dialect, every driver's placeholders, and MongoDB's JSON. So
 //! this only tells words, values and comments apart.
 //!
+//! Always true: no part of a literal is left in a normal form. Where [dialects disagree](super::quoting), the normal form ends.
+//!
 //! Start at [`normal_form`].
 
+use super::quoting::{
+    Dialect, Unclear, check_bracket, comment_length, delimited_length, escaped_length, is_in_word, is_one_of,
+    quoted_length, word_length,
+};
+use crate::findings::query_text::push_literally;
+use model::limits::REGEX_BYTES_MAX;
 use std::ops::Range;
 
-/// Values in a [`pattern`]. A statement with more is matched by its beginning.
-const PATTERN_VALUES_MAX: usize = 12;
-const PATTERN_BYTES_MAX: usize = 4_000;
+/// Most [`patterns`] of a statement. The middle of a longer statement is not compared.
+const PATTERNS_MAX: usize = 4;
 /// A value, and the space and comments between two words, as regular expressions.
-const VALUE: &str = r#"(?:(?:[A-Za-z]?'(?:[^'\\]|\\.)*')+|"[^"]*"|%\([0-9A-Z_a-z]+\)s|[-+.0-9A-Z_a-z$:%@?]+)"#;
-const COMMENTS: &str = r"(?:[ \t\r\n;]|\/\*.*?\*\/|--[^\n]*)*";
-const SPACE: &str = r"[ \t\r\n]";
+const VALUE: &str = r#"(?:[A-Za-z]?(?:'(?:[^']|\\')*')+|(?:"(?:[^"]|\\")*")+|[nN]?[qQ]'.*?'|\$[A-z]*\$.*?\$[A-z]*\$|%\(\S+\)s|[-+.0-9A-Z_a-z$:%@?]+)"#;
+const COMMENTS: &str = r"(?:[\s;]|\/\*.*?\*\/|(?:--|#|\/\/)[^\n]*)*";
 /// Ends the normal form of a statement that goes on.
 const CUT: &str = " …";
 
-/// The statement without comments, with single spaces, with `?` for each value, and with `(?)` for each list of values.
-pub(super) fn normal_form(statement: &str) -> String {
+/// A statement without its values.
+#[derive(Debug, Clone, Default)]
+pub(super) struct NormalForm {
+    /// Without comments, with single spaces, with `?` for each value, and with `(?)` for each list of values.
+    pub(super) text: String,
+    /// The statement has values other than placeholders, or may have them.
+    pub(super) has_literals: bool,
+    /// The statement has a comment between two of its words.
+    pub(super) has_inner_comment: bool,
+}
+
+/// What a piece of a statement is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Token {
+    Space,
+    Comment,
+    Literal,
+    /// A placeholder, or a keyword such as `NULL`.
+    Placeholder,
+    /// A keyword, a name or a sign.
+    Word,
+}
+
+/// What decides how a token is read.
+#[derive(Debug, Clone, Copy)]
+struct Context<'a> {
+    /// The normal form so far, without a space at its end.
+    before: &'a str,
+    dialect: Dialect,
+    is_json: bool,
+}
+
+pub(super) fn normal_form(statement: &str, dialect: Dialect) -> NormalForm {
     let is_json = statement.trim_start().starts_with('{');
-    let (mut out, mut rest) = (String::with_capacity(statement.len()), statement);
-    while let Some(first) = rest.chars().next() {
-        let before = out.strip_suffix(' ').unwrap_or(&out);
-        let length = if let Some(length) = space_length(rest) {
-            out.extend((!out.is_empty() && !out.ends_with(' ')).then_some(' '));
-            length
-        } else if let Some(length) = value_length(rest, before, is_json) {
-            out.push('?');
-            length
-        } else {
-            let length = match first {
-                '"' | '`' => quoted_length(rest, first),
-                ':' if rest.starts_with("::") => 2,
-                _ => word_length(rest).max(first.len_utf8()),
-            };
-            out.push_str(&rest[..length]);
-            if matches!(first, ')' | ']') {
-                join_list(&mut out, first);
-            }
-            length
+    let mut form = NormalForm::default();
+    let mut follows_comment = false;
+    let mut rest = statement;
+    while !rest.is_empty() {
+        let out = &mut form.text;
+        let ctx = Context { before: out.strip_suffix(' ').unwrap_or(out), dialect, is_json };
+        let Ok((token, length)) = next_token(rest, ctx) else {
+            mark_as_cut(out);
+            return NormalForm { has_literals: true, ..form };
         };
+        match token {
+            Token::Space | Token::Comment if out.is_empty() || out.ends_with(' ') => {}
+            Token::Space | Token::Comment => out.push(' '),
+            Token::Literal | Token::Placeholder => out.push('?'),
+            Token::Word => push_word(out, &rest[..length]),
+        }
+        form.has_literals |= token == Token::Literal;
+        form.has_inner_comment |= follows_comment && !matches!(token, Token::Space | Token::Comment);
+        follows_comment |= token == Token::Comment && !out.is_empty();
         rest = &rest[length..];
     }
-    out.truncate(out.trim_end_matches([' ', ';']).len());
-    out
+    form.text.truncate(form.text.trim_end_matches([' ', ';']).len());
+    form
 }
 
 /// The normal form of the beginning of a statement. It does not depend on where in a list the statement was cut.
-pub(super) fn normal_form_of_start(start: &str) -> String {
-    let mut out = normal_form(start.rfind([',', ' ']).map_or(start, |end| &start[..end]));
+pub(super) fn normal_form_of_start(start: &str, dialect: Dialect) -> NormalForm {
+    let mut form = normal_form(start.rfind([',', ' ']).map_or(start, |end| &start[..end]), dialect);
+    if !form.text.ends_with(CUT) {
+        mark_as_cut(&mut form.text);
+    }
+    form
+}
+
+fn mark_as_cut(out: &mut String) {
     out.truncate(out.trim_end_matches(['?', ',', ' ']).len());
     if let Some((_, close)) = [('(', ')'), ('[', ']')].into_iter().find(|(open, _)| out.ends_with(*open)) {
         out.extend(['?', close]);
-        join_list(&mut out, close);
+        join_list(out, close);
     }
-    out + CUT
+    out.push_str(CUT);
 }
 
-/// The length of the space or the comment at the start.
-fn space_length(text: &str) -> Option<usize> {
-    let until = |end: &str| text[2..].find(end).map_or(text.len(), |at| 2 + at + end.len());
-    match text.as_bytes() {
-        [b'/', b'*', ..] => Some(until("*/")),
-        [b'-', b'-', ..] => Some(until("\n")),
-        [first, ..] => first.is_ascii_whitespace().then_some(1),
-        [] => None,
+fn push_word(out: &mut String, word: &str) {
+    out.push_str(word);
+    match word {
+        ")" => join_list(out, ')'),
+        "]" => join_list(out, ']'),
+        _ => {}
     }
 }
 
-/// The length of the literal or the placeholder at the start.
-fn value_length(text: &str, before: &str, is_json: bool) -> Option<usize> {
-    let is_operand = before.ends_with(['=', '<', '>', '(', '[', ',', ':']);
-    let word = || &text[..word_length(text)];
-    let follows = |keyword: &str| {
-        before.get(before.len().saturating_sub(keyword.len())..).is_some_and(|end| end.eq_ignore_ascii_case(keyword))
+/// The token at the start of a text that is not empty, and its length.
+fn next_token(text: &str, ctx: Context<'_>) -> Result<(Token, usize), Unclear> {
+    let comment = comment_length(text, ctx.dialect)?;
+    if comment > 0 {
+        return Ok((Token::Comment, comment));
+    }
+    if let Some(length) = string_length(text, ctx)? {
+        return Ok((Token::Literal, length));
+    }
+    if let Some(value) = unquoted_value(text, ctx) {
+        return Ok(value);
+    }
+    Ok(match text.as_bytes() {
+        [first, ..] if first.is_ascii_whitespace() => (Token::Space, 1),
+        [b'"', ..] => {
+            let length = if ctx.is_json { escaped_length(text) } else { quoted_length(text, ctx.dialect)? };
+            (if is_name(&text[length..], ctx) { Token::Word } else { Token::Literal }, length)
+        }
+        [b'`', ..] => (Token::Word, quoted_length(text, ctx.dialect)?),
+        [b'[', ..] if !ctx.is_json => check_bracket(text).map(|()| (Token::Word, 1))?,
+        [b':', b':', ..] => (Token::Word, 2),
+        // Any character beyond ASCII is part of a word.
+        _ => (Token::Word, word_length(text).max(1)),
+    })
+}
+
+/// The length of the string in single quotes or in dollar quotes at the start, with its prefix.
+fn string_length(text: &str, ctx: Context<'_>) -> Result<Option<usize>, Unclear> {
+    let (prefix, quoted) = text.split_at(word_length(text));
+    if !ctx.is_json
+        && prefix.starts_with('$')
+        && !prefix[1..].starts_with(|next: char| next.is_ascii_digit())
+        && let Some(end) = prefix[1..].find('$')
+    {
+        let tag = &prefix[..end + 2];
+        return Ok(Some(text[tag.len()..].find(tag).map_or(text.len(), |end| end + 2 * tag.len())));
+    }
+    if !quoted.starts_with('\'') {
+        return Ok(None);
+    }
+    // Django and others write this after each LIKE. In MySQL it would be `'\\'`.
+    let is_escape_clause = ctx.follows("ESCAPE") && quoted.starts_with(r"'\'") && !quoted[3..].starts_with('\'');
+    let length = match prefix {
+        "" if is_escape_clause => 3,
+        _ if prefix.is_empty() || is_one_of(prefix, "N X B") => quoted_length(quoted, ctx.dialect)?,
+        _ if is_one_of(prefix, "E") => escaped_length(quoted),
+        _ if is_one_of(prefix, "Q NQ") => delimited_length(quoted),
+        _ => return Ok(None),
     };
-    match text.as_bytes() {
-        [b'\'', ..] => Some(quoted_length(text, '\'')),
-        [b'N' | b'E' | b'X' | b'B' | b'x' | b'b', b'\'', ..] => Some(1 + quoted_length(&text[1..], '\'')),
+    Ok(Some(prefix.len() + length))
+}
+
+/// The number, the placeholder or the constant at the start, and its length.
+fn unquoted_value(text: &str, ctx: Context<'_>) -> Option<(Token, usize)> {
+    let is_operand = ctx.before.ends_with(['=', '<', '>', '(', '[', ',', ':']);
+    let word = &text[..word_length(text)];
+    Some(match text.as_bytes() {
         // Each savepoint has a new name.
-        [first, ..] if follows("SAVEPOINT") => {
-            Some(if *first == b'"' { quoted_length(text, '"') } else { word().len() }).filter(|length| *length > 0)
+        _ if !word.is_empty() && ctx.follows("SAVEPOINT") => (Token::Placeholder, word.len()),
+        _ if starts_with_uuid(text) => (Token::Literal, UUID_LENGTH),
+        [b'0'..=b'9', ..] => (Token::Literal, number_length(text)),
+        [b'-' | b'+' | b'.', b'0'..=b'9', ..] if is_operand => (Token::Literal, 1 + number_length(&text[1..])),
+        [b'?', ..] | [b'$', b'0'..=b'9', ..] => {
+            (Token::Placeholder, 1 + text[1..].bytes().take_while(u8::is_ascii_digit).count())
         }
-        [b'"', ..] if is_json => {
-            Some(quoted_length(text, '"')).filter(|length| !text[*length..].trim_start().starts_with(':'))
-        }
-        [b'0'..=b'9', ..] => Some(number_length(text)),
-        [b'-' | b'+' | b'.', b'0'..=b'9', ..] if is_operand => Some(1 + number_length(&text[1..])),
-        [b'?', ..] | [b'$', b'0'..=b'9', ..] => Some(1 + text[1..].bytes().take_while(u8::is_ascii_digit).count()),
-        [b'%', b's', ..] => Some(2),
+        [b'%', b's', ..] => (Token::Placeholder, 2),
         [b'%', b'(', ..] => {
-            Some(2 + word_length(&text[2..])).filter(|end| text[*end..].starts_with(")s")).map(|end| end + 2)
+            let end = 2 + word_length(&text[2..]);
+            text[end..].starts_with(")s").then_some((Token::Placeholder, end + 2))?
         }
-        [b'$', ..] if !is_json => {
-            let tag = &text[..text[1..].find('$').filter(|end| word_length(&text[1..]) > *end)? + 2];
-            Some(text[tag.len()..].find(tag).map_or(text.len(), |end| end + 2 * tag.len()))
+        [b':' | b'@', next, ..] if !ctx.is_json && next.is_ascii_alphanumeric() && !ctx.before.ends_with('@') => {
+            (Token::Placeholder, 1 + word_length(&text[1..]))
         }
-        [b':' | b'@', next, ..] if !is_json && next.is_ascii_alphanumeric() && !before.ends_with('@') => {
-            Some(1 + word_length(&text[1..]))
-        }
-        _ if is_operand => {
-            ["true", "false", "null"].iter().find(|value| word().eq_ignore_ascii_case(value)).map(|value| value.len())
-        }
-        _ => None,
+        _ if is_operand && is_one_of(word, "TRUE FALSE NULL") => (Token::Placeholder, word.len()),
+        _ => return None,
+    })
+}
+
+/// Whether a text in double quotes is certainly a name, by what is before and after it.
+fn is_name(after: &str, ctx: Context<'_>) -> bool {
+    let next = after.trim_start();
+    if ctx.is_json {
+        return next.starts_with(':');
     }
+    if ctx.dialect == Dialect::Standard {
+        return !ctx.follows("SAVEPOINT");
+    }
+    let is_key = ctx.before.ends_with(['{', ',']) && next.starts_with(':') && !next.starts_with("::");
+    // A value may follow FROM in `TRIM(… FROM "a")` and in `IS DISTINCT FROM "a"`.
+    let is_outside_parentheses = || ctx.before.matches('(').count() == ctx.before.matches(')').count();
+    let is_source = ctx.follows("FROM") && !ctx.follows("DISTINCT FROM") && is_outside_parentheses();
+    let is_table = is_source || ["JOIN", "INTO", "UPDATE", "TABLE", "SET"].iter().any(|keyword| ctx.follows(keyword));
+    is_key || is_table || ctx.before.ends_with('.') || after.starts_with('.')
+}
+
+impl Context<'_> {
+    /// Whether the normal form ends with these whole words.
+    fn follows(self, keywords: &str) -> bool {
+        let before = self.before.as_bytes();
+        let Some(start) = before.len().checked_sub(keywords.len()) else { return false };
+        before[start..].eq_ignore_ascii_case(keywords.as_bytes())
+            && !before[..start].last().copied().is_some_and(is_in_word)
+    }
+}
+
+const UUID_LENGTH: usize = 36;
+
+/// Cassandra writes a UUID without quotes.
+fn starts_with_uuid(text: &str) -> bool {
+    let fits = |(index, byte): (usize, &u8)| {
+        if matches!(index, 8 | 13 | 18 | 23) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
+    };
+    text.as_bytes().get(..UUID_LENGTH).is_some_and(|bytes| bytes.iter().enumerate().all(fits))
 }
 
 /// The runs of digits that do not continue a word. A normal form without any does not depend on those of its statement.
@@ -118,40 +235,15 @@ pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = Range<usize>> {
     runs.filter(move |run| !bytes[..run.start].last().copied().is_some_and(is_in_word))
 }
 
-fn word_length(text: &str) -> usize {
-    text.bytes().position(|byte| !is_in_word(byte)).unwrap_or(text.len())
-}
-
-/// Bytes beyond ASCII count as letters, as they do in PostgreSQL and MySQL.
-fn is_in_word(byte: u8) -> bool {
-    !byte.is_ascii() || byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'$')
-}
-
-/// Also takes `0x1f` and `1.5e-3`.
+/// Also takes `0x1f`, `1_000` and `1.5e-3`.
 fn number_length(text: &str) -> usize {
     let bytes = text.as_bytes();
     let is_inside = |at: &usize| {
         bytes[*at].is_ascii_alphanumeric()
-            || bytes[*at] == b'.'
+            || matches!(bytes[*at], b'.' | b'_')
             || (matches!(bytes[*at], b'-' | b'+') && matches!(bytes[*at - 1], b'e' | b'E'))
     };
     1 + (1..bytes.len()).take_while(is_inside).count()
-}
-
-/// A quote is escaped by doubling it, or by a backslash. A text that was cut ends with the statement.
-fn quoted_length(text: &str, quote: char) -> usize {
-    let mut characters = text.char_indices().skip(1).peekable();
-    while let Some((at, character)) = characters.next() {
-        // `'\'` is a whole text in standard SQL, as after ESCAPE.
-        if character == '\\'
-            && !(at == 1 && text[2..].starts_with(quote) && !text[3..].starts_with(char::is_alphanumeric))
-        {
-            characters.next();
-        } else if character == quote && characters.next_if(|(_, next)| *next == quote).is_none() {
-            return at + 1;
-        }
-    }
-    text.len()
 }
 
 /// Shortens a list of values that has just ended to `(?)`, and drops it if it repeats the one before, as rows after VALUES do.
@@ -165,26 +257,39 @@ fn join_list(out: &mut String, close: char) {
     }
 }
 
-/// A regular expression for the statements with a normal form. It also matches those with a name in the place of a value.
-pub(super) fn pattern(normal: &str) -> String {
-    let (mut pattern, mut rest, mut values) = (format!("(?s)^{COMMENTS}"), normal, 0);
+/// Regular expressions that each statement with a normal form matches, one for each stretch that fits into an expression. They
+/// also match statements with a name in the place of a value.
+pub(super) fn patterns(form: &NormalForm) -> Vec<String> {
+    let space = if form.has_inner_comment { COMMENTS } else { r"\s*" };
+    let mut patterns = Vec::new();
+    let mut pattern = format!("(?s)^{COMMENTS}");
+    let mut rest = form.text.strip_suffix(CUT).unwrap_or(&form.text);
     while let Some(first) = rest.chars().next() {
-        if values >= PATTERN_VALUES_MAX || pattern.len() > PATTERN_BYTES_MAX || rest == CUT {
-            return pattern;
-        }
         let is_list = rest.starts_with("(?)") || rest.starts_with("[?]");
-        values += usize::from(is_list || first == '?');
+        let mut piece = String::new();
         match first {
-            '(' if is_list => pattern.push_str(&format!(r"(?:\((?:{VALUE}|,|{SPACE})+\)(?:,|{SPACE})*)+")),
-            '[' if is_list => pattern.push_str(&format!(r"(?:\[(?:{VALUE}|,|{SPACE})+\](?:,|{SPACE})*)+")),
-            '?' => pattern.push_str(VALUE),
-            ' ' => pattern.push_str(&format!("{SPACE}*")),
-            _ if r"\/.+*()|[]{}^$".contains(first) => pattern.extend(['\\', first]),
-            _ => pattern.push(first),
+            '(' if is_list => piece = format!(r"(?:\((?:{VALUE}|[,\s])+\)[,\s]*)+"),
+            '[' if is_list => piece = format!(r"(?:\[(?:{VALUE}|[,\s])+\][,\s]*)+"),
+            '?' => piece.push_str(VALUE),
+            ' ' => piece.push_str(space),
+            _ => push_literally(&mut piece, &rest[..first.len_utf8()]),
         }
+        // There must be room for the end of the last expression.
+        if pattern.len() + piece.len() + COMMENTS.len() >= REGEX_BYTES_MAX {
+            patterns.push(std::mem::replace(&mut pattern, "(?s)".to_owned()));
+        }
+        pattern.push_str(&piece);
         rest = &rest[if is_list { 3 } else { first.len_utf8() }..];
     }
-    pattern + COMMENTS + "$"
+    if !form.text.ends_with(CUT) {
+        pattern.push_str(COMMENTS);
+        pattern.push('$');
+    }
+    patterns.push(pattern);
+    // Statements that begin alike differ most in their tables and conditions, which come last.
+    let excess = patterns.len().saturating_sub(PATTERNS_MAX);
+    patterns.drain(1..1 + excess);
+    patterns
 }
 
 #[cfg(test)]

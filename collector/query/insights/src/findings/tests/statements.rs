@@ -29,7 +29,7 @@ fn statements_are_ranked_by_their_total_time_and_each_search_finds_their_calls()
                 run(2, 1, 20, &format!("SELECT a/b FROM books WHERE isbn = 'x''{second}' /* {second} */")),
             ),
             run(3, 22, 3, &format!("SELECT a/b FROM books WHERE isbn = '{second}' AND id IN ({ids})")),
-            run(4, 26, 1, "SELECT \"x\" FROM a\n WHERE b = %s"),
+            run(4, 26, 1, "SELECT a.\"x\" FROM a\n WHERE b = %s"),
             with(
                 with(timed(SpanKind::Client, "shop", "GET", (5, 1), (30, 50)), "db.system", "redis"),
                 "db.statement",
@@ -50,7 +50,7 @@ fn statements_are_ranked_by_their_total_time_and_each_search_finds_their_calls()
     let expected = [
         "mysql/shop SELECT a/b FROM books WHERE isbn = ? 2000ms 100 5",
         "mysql/shop SELECT a/b FROM books WHERE isbn = ? AND id IN (?) 300ms 100 0",
-        "mysql/shop SELECT \"x\" FROM a WHERE b = ? 100ms 100 0",
+        "mysql/shop SELECT a.\"x\" FROM a WHERE b = ? 100ms 100 0",
     ];
     assert_eq!(listed(&scene).iter().map(shown).collect::<Vec<_>>(), expected);
 }
@@ -110,4 +110,23 @@ fn a_new_loop_of_quick_queries_is_found_within_a_minute() {
         result.faults.iter().map(|one| one.detail.as_ref().unwrap().kind).collect::<Vec<_>>(),
         [DetailKind::Repeats]
     );
+}
+
+#[test]
+fn neither_a_statement_nor_its_search_shows_a_value() {
+    let columns = Vec::from_iter((0..150).map(|number| format!("column_{number}"))).join(", ");
+    let texts = [
+        r"UPDATE a SET dir = 'C:\tmp\' WHERE token = 'hunter2'".to_owned(),
+        r"UPDATE b SET dir = 'C:\', token = ' hunter2'".to_owned(),
+        r#"SELECT /*+ hint */ c FROM c WHERE token = "hunter2""#.to_owned(),
+        "SELECT d FROM d WHERE token IN ($x$hunter2$x$, q'[it's hunter2]')".to_owned(),
+        format!("SELECT {columns} FROM e WHERE token = 'hunter2' AND a = 1"),
+        format!("SELECT {columns} FROM f WHERE token = 'hunter2' AND a = 1"),
+    ];
+    let scene = Scene::of(3, |_| (2..).zip(&texts).map(|(id, text)| run(id, 1, 1, text)).collect());
+    let found = listed(&scene);
+    assert_eq!(found.len(), texts.len());
+    for one in found {
+        assert!(!one.text.contains("hunter2") && !one.query.contains("hunter2"), "{}\n{}", one.text, one.query);
+    }
 }
