@@ -8,12 +8,13 @@
 
 mod frames;
 mod reader;
+mod search;
 
 pub use frames::Frame;
 pub(crate) use reader::Noted;
 
 use crate::findings::compared_from;
-use crate::findings::query_text::{equals, of_service, of_texts, phrase, texts_of};
+use crate::findings::query_text::of_service;
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::scanning::scan_all;
@@ -21,6 +22,7 @@ use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Field, Filter, Signal, SpanId, TimeRange, TraceId};
 use reader::{KEYS, Reader, Report, Tally};
 use record_store::Snapshot;
+use search::Searches;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -32,8 +34,6 @@ const SAME_NANOS: i64 = 1_000_000_000;
 const NEW_AFTER: Duration = Duration::from_secs(55 * 60);
 /// or if chance would so rarely put all its occurrences after its first one: the negative logarithm of that probability.
 const NEW_SURPRISE: f64 = 8.0;
-/// The prefix of an attribute of a span's events in the search language.
-const OF_EVENTS: &str = "events.attributes.";
 
 /// The parameters of a search for exceptions.
 #[derive(Debug, Clone, PartialEq)]
@@ -81,7 +81,7 @@ pub struct ExceptionGroup {
     pub versions: Vec<Box<str>>,
     /// The newest occurrence with a trace, or else the newest.
     pub example: ExceptionExample,
-    /// Finds the log records of its type whose stack trace mentions its frame; `None` if it was not logged.
+    /// Finds its log records; `None` if it was not logged.
     pub logs_query: Option<String>,
     /// The same for spans.
     pub spans_query: Option<String>,
@@ -159,9 +159,10 @@ pub(crate) fn exceptions_since(
     }
     // What was not read may have had any group.
     let calm_from = if result.cut_short.is_some() { Timestamp::MAX } else { known_from };
+    let mut searches = search::searches(&tallies);
     let groups = tallies.into_iter().filter_map(|(id, tally)| {
         let service = names.label(&tally.service);
-        group_of(id, service, tally, (calm_from, request.range))
+        group_of(id, service, tally, searches.remove(&id)?, (calm_from, request.range))
     });
     result.groups = groups.collect();
     result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
@@ -196,6 +197,7 @@ fn group_of(
     id: u64,
     service: Box<str>,
     mut tally: Tally,
+    searches: Searches,
     (known_from, range): (Timestamp, TimeRange),
 ) -> Option<ExceptionGroup> {
     tally.reports.sort_unstable();
@@ -213,24 +215,13 @@ fn group_of(
     let mut versions: Vec<(i64, Box<str>)> =
         tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
     versions.sort_unstable();
-    let query = |prefix: &str, kind: &Option<Box<str>>| {
-        let kind = kind.as_deref()?;
-        let mut conditions = vec![of_service(&service)];
-        conditions.extend((!kind.is_empty()).then(|| equals(&format!("{prefix}{}", KEYS[0]), kind)));
-        if let Some(frame) = &tally.frame {
-            let texts =
-                [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
-            conditions.extend(texts.map(|text| phrase(&format!("{prefix}{}", KEYS[2]), text)));
-        }
-        let words = Some(texts_of(&tally.shape)).filter(|words| !words.is_empty());
-        conditions.extend(words.map(|words| of_texts(&format!("{prefix}{}", KEYS[1]), &words)));
-        Some(conditions.join(" "))
-    };
+    let [logs_query, spans_query] =
+        searches.map(|conditions| Some(format!("{} {}", of_service(&service), conditions?.join(" "))));
     Some(ExceptionGroup {
         id,
         kind: tally.types.iter().flatten().max_by_key(|kind| kind.len())?.clone(),
-        logs_query: query("", &tally.types[0]),
-        spans_query: query(OF_EVENTS, &tally.types[1]),
+        logs_query,
+        spans_query,
         service,
         frame: tally.frame,
         occurrences,

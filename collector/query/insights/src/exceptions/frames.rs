@@ -7,6 +7,7 @@
 
 use basics::TextHash;
 use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
 /// Parts of the paths of installed libraries and of runtimes.
@@ -76,6 +77,19 @@ impl<Text: AsRef<str>> Frame<Text> {
     pub fn file_name(&self) -> &str {
         self.file.as_ref().rsplit(['/', '\\']).next().unwrap_or_default()
     }
+
+    /// What is equal for one place in all versions. Lines move, so they only stand in for a function without a name.
+    pub(super) fn place(&self) -> (&str, &str, Option<u32>) {
+        let function = self.function.as_ref();
+        (function, self.file_name(), if function.is_empty() { self.line } else { None })
+    }
+
+    /// A hash of its [`Frame::place`].
+    pub(super) fn key(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.place().hash(&mut hasher);
+        hasher.finish()
+    }
 }
 
 /// The innermost frame of the application, or else of any code. `None` for a text without frames.
@@ -95,8 +109,7 @@ pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
         if own.is_some() && !is_replaced && of_python.is_none() {
             continue;
         }
-        let found = of_python.or_else(|| rust(line, previous)).or_else(|| at(line)).or_else(|| go(whole, previous));
-        let Some(place) = found.or_else(|| ruby(line)).filter(|_| !is_suppressed) else { continue };
+        let Some((place, _)) = place_in(whole, previous).filter(|_| !is_suppressed) else { continue };
         let (function, file, line) = place;
         let frame = Frame { function, file, line, is_application: !is_library(function, file), stack_line };
         if frame.is_application && (is_replaced || of_python.is_some()) {
@@ -106,6 +119,47 @@ pub(super) fn innermost(stack: &str) -> Option<Frame<&str>> {
         }
     }
     own.or(any)
+}
+
+/// The [`Frame::key`] of each frame of a stack trace.
+pub(super) fn frame_keys(stack: &str) -> impl Iterator<Item = u64> {
+    let lines = stack.lines().zip([""].into_iter().chain(stack.lines())).take(LINES_MAX);
+    lines.filter_map(|(whole, previous)| {
+        let ((function, file, line), _) = place_in(whole, previous)?;
+        Some(Frame { function, file, line, is_application: false, stack_line: 0 }.key())
+    })
+}
+
+/// The lines that tell stack traces with different frames apart. The others have messages and arguments.
+pub(super) fn frame_lines(stack: &str) -> impl Iterator<Item = &str> {
+    stack.lines().filter(|line| line.starts_with([' ', '\t']) || line.starts_with("at ") || line.contains(":in "))
+}
+
+/// How a stack trace prints a frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layout {
+    FileFirst,
+    FunctionFirst,
+    /// The function is in the line before the file.
+    FunctionAbove,
+}
+
+/// The layout of a frame that was found in this stack trace.
+pub(super) fn layout_of(frame: &Frame, stack: &str) -> Layout {
+    let mut lines = [""].into_iter().chain(stack.lines()).skip(frame.stack_line);
+    let previous = lines.next().unwrap_or_default();
+    place_in(lines.next().unwrap_or_default(), previous).map_or(Layout::FunctionFirst, |(_, layout)| layout)
+}
+
+/// The frame in a line of any language.
+fn place_in<'a>(whole: &'a str, previous: &'a str) -> Option<(Place<'a>, Layout)> {
+    let line = whole.trim();
+    python(line)
+        .map(|place| (place, Layout::FileFirst))
+        .or_else(|| Some((rust(line, previous)?, Layout::FunctionAbove)))
+        .or_else(|| Some((at(line)?, Layout::FunctionFirst)))
+        .or_else(|| Some((go(whole, previous)?, Layout::FunctionAbove)))
+        .or_else(|| Some((ruby(line)?, Layout::FileFirst)))
 }
 
 /// A function, a file and a line.

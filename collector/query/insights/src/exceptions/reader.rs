@@ -1,7 +1,7 @@
 //! Reads the exceptions of log records and span events, and sorts them into groups.
 
 use super::ExceptionExample;
-use super::frames::{Frame, innermost};
+use super::frames::{Frame, frame_keys, frame_lines, innermost};
 use crate::findings::trace_key;
 use crate::gate::VERSION_FIELD;
 use crate::text_attributes::TextAttributes;
@@ -11,8 +11,8 @@ use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumu
 use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, json};
 use record_store::RecordColumns;
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher};
 use text_index::Splitter;
 
 /// The attributes of an exception, in a log record and in a span's event.
@@ -26,6 +26,8 @@ const OPERATIONS_MAX: usize = 17;
 /// The most memory of a report while those of a slice are grouped. It is reserved for this many at a time.
 const ALIKE_BYTES: u64 = 320;
 const ALIKE_STEP: u64 = 64;
+/// The memory of a hash in a set that grows by doubling.
+const HASH_BYTES: u64 = 32;
 
 /// One report of an exception.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +46,10 @@ pub(super) struct Tally {
     /// For a group without a frame, the fixed words of its message.
     pub(super) shape: Box<str>,
     pub(super) frame: Option<Frame>,
+    /// The [`Frame::key`] of each frame in any of its stack traces.
+    frame_keys: HashSet<u64, TextHash>,
+    /// A hash of each stack trace whose frames were added, which is quicker to compute than they are.
+    known_stacks: HashSet<u64, TextHash>,
     pub(super) reports: Vec<Report>,
     /// Each with the time of its first report.
     pub(super) versions: HashMap<Box<str>, i64, TextHash>,
@@ -66,6 +72,31 @@ impl Tally {
         }
         self.failed_operations.extend(other.failed_operations);
         self.is_logged_error |= other.is_logged_error;
+        self.frame_keys.extend(other.frame_keys);
+        self.known_stacks.extend(other.known_stacks);
+    }
+
+    /// Whether any of its reports has a stack trace, with or without frames.
+    pub(super) fn has_stack(&self) -> bool {
+        !self.known_stacks.is_empty()
+    }
+
+    /// Whether any of its stack traces has this frame.
+    pub(super) fn passes_through(&self, frame: &Frame) -> bool {
+        self.frame_keys.contains(&frame.key())
+    }
+
+    fn add_frames(&mut self, stack: &str, held: &mut Held<'_>) -> Result<(), Stop> {
+        let mut hasher = self.known_stacks.hasher().build_hasher();
+        for line in frame_lines(stack) {
+            line.hash(&mut hasher);
+        }
+        if stack.is_empty() || !self.known_stacks.insert(hasher.finish()) {
+            return Ok(());
+        }
+        let known = self.frame_keys.len();
+        self.frame_keys.extend(frame_keys(stack));
+        held.take((1 + self.frame_keys.len() - known) as u64 * HASH_BYTES)
     }
 }
 
@@ -197,6 +228,8 @@ impl Reader {
             types: [None, None],
             shape: shape.into(),
             frame: frame.as_ref().map(Frame::owned),
+            frame_keys: HashSet::default(),
+            known_stacks: HashSet::default(),
             reports: Vec::new(),
             versions: HashMap::default(),
             failed_operations: BTreeSet::new(),
@@ -208,6 +241,7 @@ impl Reader {
             held.take(2 * (stack.len() + message.len()).saturating_sub(known) as u64)?;
             (tally.example, tally.frame) = (example(), frame.as_ref().map(Frame::owned));
         }
+        tally.add_frames(stack, held)?;
         tally.types[usize::from(columns.signal() == Signal::Spans)].get_or_insert_with(|| kind.into());
         if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
             let earliest = reports.iter().fold(time, |earliest, (time, _)| earliest.min(*time));
@@ -234,13 +268,10 @@ impl Reader {
     }
 }
 
-/// Loggers write a type without its module, and tracers with it. Lines move between versions, so they only stand in for a function
-/// without a name.
+/// Loggers write a type without its module, and tracers with it.
 fn id_of(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let place =
-        frame.map(|frame| (frame.function, frame.file_name(), frame.line.filter(|_| frame.function.is_empty())));
-    (service, super::short_type(kind), place, shape).hash(&mut hasher);
+    (service, super::short_type(kind), frame.map(Frame::place), shape).hash(&mut hasher);
     hasher.finish()
 }
 

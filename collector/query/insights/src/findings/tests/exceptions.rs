@@ -100,3 +100,47 @@ fn a_rare_exception_is_not_new_because_it_came_late() {
     scene.check_calm();
     assert!(!groups(&scene)[0].is_new);
 }
+
+#[test]
+fn the_search_of_a_group_finds_no_exception_of_another_group() {
+    // Each call chain names the thrower last. Messages and source lines name other functions.
+    let chains = [&["view"][..], &["view", "price"], &["job", "price"], &["view", "price", "price_list"], &["job"]];
+    let python = |chain: &[&str], line: i64| {
+        let frame = |name: &&str| format!("  File \"/app/views.py\", line {line}, in {name}\n    job(price)\n");
+        format!("Traceback (most recent call last):\n{}Missing: view", String::from_iter(chain.iter().map(frame)))
+    };
+    let java = |chain: &[&str], line: i64| {
+        let frame = |name: &&str| format!("\tat shop.Cart.{name}(Cart.java:{line})\n");
+        format!("Missing: shop.Cart.view\n{}", String::from_iter(chain.iter().rev().map(frame)))
+    };
+    let node = |chain: &[&str], line: i64| {
+        let frame = |name: &&str| format!("    at {name} (/app/cart.js:{line}:3)\n");
+        format!("Missing: job\n{}", String::from_iter(chain.iter().rev().map(frame)))
+    };
+    let go = |chain: &[&str], line: i64| {
+        let frame = |name: &&str| format!("main.{name}(0x1)\n\t/app/cart.go:{line} +0x1d\n");
+        format!("goroutine 1 [running]:\n{}", String::from_iter(chain.iter().rev().map(frame)))
+    };
+    let scene = Scene::of(5, |second| {
+        let chain = chains[usize::try_from(second).unwrap()];
+        let stacks = [python(chain, second), java(chain, second), node(chain, second), go(chain, second)];
+        let mut all = vec![thrown(request("shop", "GET /", 9), "Other", &stacks[0])];
+        all.extend(stacks.iter().map(|stack| logged("Missing", stack)));
+        all.push(logged("", &stacks[1]));
+        for message in ["disk full", "disk full again"] {
+            let typed = with(line("shop", 1, 17, "failed"), "exception.type", "Missing");
+            all.extend(of_trace(2, [with(typed, "exception.message", message)]));
+        }
+        all.push(with(logged("Missing", &python(&["save"], 1)), "exception.message", "disk full"));
+        all
+    });
+    let groups = groups(&scene);
+    assert_eq!(groups.len(), 6 * 4 + 3);
+    for group in groups {
+        let (snapshot, query) = match &group.logs_query {
+            Some(query) => (&scene.logs, query),
+            None => (&scene.spans, group.spans_query.as_ref().unwrap()),
+        };
+        assert_eq!(matches(snapshot, query, TimeRange::ALL).len(), group.occurrences.len(), "{query}");
+    }
+}

@@ -1,0 +1,126 @@
+//! Writes the searches for the records and spans of a group.
+//!
+//! A search cannot ask for the innermost frame of a stack trace, only for a frame anywhere in it. So it also excludes the frames of
+//! the groups of the same type that were thrown further in, and the words of those with a longer message.
+//!
+//! Start at [`searches`].
+
+use super::frames::{Frame, Layout, layout_of};
+use super::reader::{KEYS, Tally};
+use super::short_type;
+use crate::findings::query_text::{equals, of_texts, phrase, push_literally, texts_of};
+use basics::TextHash;
+use model::limits::REGEX_BYTES_MAX;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
+/// The prefix of an exception's attributes in the search language, for log records and for the events of spans.
+const PREFIXES: [&str; 2] = ["", "events.attributes."];
+/// A group is compared with this many of its type, the most frequent ones.
+const COMPARED_MAX: usize = 200;
+/// Most groups that a search excludes. Each may take one of the regular expressions that a query can have.
+const EXCLUDED_MAX: usize = 12;
+/// A character that does not continue the name of a function.
+const NAME_END: &str = "[^.0-9A-Z_a-z]";
+
+/// The conditions for the log records and for the spans of a group, without its service. `None` for a signal that lacks it.
+pub(super) type Searches = [Option<Vec<String>>; 2];
+
+/// A group, and what tells it from others of its type.
+struct Sibling<'a> {
+    id: u64,
+    tally: &'a Tally,
+    /// The fixed words of its message, if it has no frame.
+    texts: Vec<String>,
+    frame_regex: Option<String>,
+}
+
+/// The searches of all groups, by their ids.
+pub(super) fn searches(tallies: &HashMap<u64, Tally, TextHash>) -> HashMap<u64, Searches, TextHash> {
+    let mut by_type: HashMap<_, Vec<Sibling<'_>>> = HashMap::new();
+    for (id, tally) in tallies {
+        let kind = tally.types.iter().flatten().next().map(|kind| short_type(kind));
+        let frame_regex = tally.frame.as_ref().and_then(|frame| frame_regex(frame, &tally.example.stack_trace));
+        let sibling = Sibling { id: *id, tally, texts: texts_of(&tally.shape), frame_regex };
+        by_type.entry((&tally.service, kind)).or_default().push(sibling);
+    }
+    let mut searches = HashMap::default();
+    for siblings in by_type.values_mut() {
+        siblings.sort_by_key(|one| (Reverse(one.tally.reports.len()), one.id));
+        let compared = &siblings[..siblings.len().min(COMPARED_MAX)];
+        for own in siblings.iter() {
+            searches.insert(own.id, [0, 1].map(|signal| conditions(own, compared, signal)));
+        }
+    }
+    searches
+}
+
+/// `signal` is an index into [`Tally::types`].
+fn conditions(own: &Sibling<'_>, siblings: &[Sibling<'_>], signal: usize) -> Option<Vec<String>> {
+    let kind = own.tally.types[signal].as_deref()?;
+    let [type_field, message_field, stack_field] = KEYS.map(|key| format!("{}{key}", PREFIXES[signal]));
+    let others: Vec<&Sibling<'_>> =
+        siblings.iter().filter(|other| other.id != own.id && other.tally.types[signal].is_some()).collect();
+    let has_other_frames = others.iter().any(|other| other.tally.frame.is_some());
+
+    let mut conditions =
+        vec![if kind.is_empty() { format!("NOT {type_field}:/./") } else { equals(&type_field, kind) }];
+    if let Some(frame) = &own.tally.frame {
+        let texts = [&*frame.function, frame.file_name()].into_iter().filter(|text| text.contains(char::is_alphabetic));
+        conditions.extend(texts.map(|text| phrase(&stack_field, text)));
+    }
+    if !own.texts.is_empty() {
+        conditions.push(of_texts(&message_field, &own.texts));
+    }
+    if has_other_frames {
+        // The name of the function may also be in a message or in a line of source code.
+        conditions.extend(own.frame_regex.iter().map(|regex| format!("{stack_field}:/{regex}/")));
+        if !own.tally.has_stack() {
+            conditions.push(format!("NOT {stack_field}:/./"));
+        }
+    }
+    let exclusions = others.iter().filter_map(|other| match &other.frame_regex {
+        Some(regex) if is_further_in(other.tally, own.tally) => Some(format!("NOT {stack_field}:/{regex}/")),
+        None if has_longer_message(other, own) => Some(format!("NOT ({})", of_texts(&message_field, &other.texts))),
+        Some(_) | None => None,
+    });
+    conditions.extend(exclusions.take(EXCLUDED_MAX));
+    Some(conditions)
+}
+
+/// Whether the search for `own` would find stack traces of `other`, and no stack trace of `own` has the frame of `other`.
+fn is_further_in(other: &Tally, own: &Tally) -> bool {
+    let is_found = own.frame.as_ref().map_or(own.has_stack(), |frame| other.passes_through(frame));
+    is_found && other.frame.as_ref().is_some_and(|frame| !own.passes_through(frame))
+}
+
+/// Whether the message of `other` has all words of `own`, and more.
+fn has_longer_message(other: &Sibling<'_>, own: &Sibling<'_>) -> bool {
+    own.tally.frame.is_none() && has_all(&other.texts, &own.texts) && !has_all(&own.texts, &other.texts)
+}
+
+/// A search ignores case, so this does too.
+fn has_all(texts: &[String], wanted: &[String]) -> bool {
+    let all = texts.join("\n").to_lowercase();
+    wanted.iter().all(|text| all.contains(&text.to_lowercase()))
+}
+
+/// A regular expression for a frame in any version of its file, in the layout of this stack trace. `None` if it is too long.
+fn frame_regex(frame: &Frame, stack: &str) -> Option<String> {
+    let mut file = String::new();
+    if frame.file_name().starts_with(|first: char| first.is_ascii_alphanumeric()) {
+        file.push_str(r"(?-u:\b)");
+    }
+    push_literally(&mut file, frame.file_name());
+    let mut function = String::new();
+    push_literally(&mut function, &frame.function);
+    // Node.js prints `Object.` before some calls of a function.
+    let start = format!(r"(?:^|{NAME_END}|Object\.)");
+    let regex = match layout_of(frame, stack) {
+        _ if function.is_empty() => format!(r"{file}[^0-9\n]+{}(?:$|[^0-9])", frame.line?),
+        Layout::FileFirst => format!(r"{file}.*{NAME_END}{function}(?:$|{NAME_END})"),
+        Layout::FunctionFirst => format!(r"{start}{function} ?[(<].*{file}"),
+        Layout::FunctionAbove => format!(r"{start}{function}(?:[(:].*)?\r?\n.*{file}"),
+    };
+    (regex.len() <= REGEX_BYTES_MAX).then_some(regex)
+}
