@@ -72,6 +72,9 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     let json = get(&args.connection.resolve(), path, &parameters, &query).await?;
     let response: Compared = decode(&json)?;
     print(&json, args.json, |_| report(&response, noun))?;
+    if response.has_more_operations {
+        note("a service has too many operations to examine all for slow spans; narrow the search with --among");
+    }
     if let Some(operation) = &response.main_operation {
         note(&format!(
             "the selection is mostly one operation or service; to compare within it, use --among {}",
@@ -118,6 +121,9 @@ fn report(response: &Compared, noun: &str) -> String {
     if !steps.is_empty() {
         let table = Table::new(steps).header(["median self time", "selection", "rest"]).fit(columns());
         text += &format!("\n{table}");
+    }
+    if traces.totals.steps > traces.steps.len() {
+        text += &format!("the {} longest of {} steps are shown\n", traces.steps.len(), traces.totals.steps);
     }
     text
 }

@@ -103,6 +103,9 @@ fn details(one: &Statement, requests: &str) -> String {
         let header = ["service", "operation", requests, "calls at p50", "at p90", ""];
         text += &format!("{}\n", Table::new(callers).header(header).align_right(2..5));
     }
+    if one.has_more_callers {
+        text += "more operations run it; to see those of one service, use --service\n";
+    }
     text.extend(one.trace_id.iter().map(|id| format!("outrigger trace {}\n", escaped(id))));
     format!("{text}outrigger traces {}\n", quoted(&escaped(&one.q)))
 }

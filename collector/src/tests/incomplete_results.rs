@@ -408,3 +408,22 @@ async fn a_record_is_shown_as_it_was_sent() {
     assert_eq!((&record["attributes"], &record["resource"]["host.name"]), (&json!({ "k": "v" }), &json!("node-1")));
     assert!(collector.post(&[("content-type", JSON)], "{}").await.status.is_success());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lokis_patterns_say_that_they_are_cut() {
+    let collector = Harness::start();
+    // Each line has other words, so no two have one pattern.
+    let word = |number: usize| {
+        String::from_iter([number / 20, number % 20].map(|digit| char::from(b"bcdfghjklmnpqrstvwxz"[digit])))
+    };
+    let line = |number: usize| {
+        record(&["un", "re", "pre", "out"].map(|start| format!("{start}{}ing", word(number))).join(" "))
+    };
+    for (numbers, is_cut) in [(0..300, false), (300..301, true)] {
+        assert_eq!(collector.export(&encoded_request(numbers.map(line).collect()), None).await.status, 200);
+        collector.wait_until_stored().await;
+        let (_, response) = collector.get("/loki/api/v1/patterns?query=%7B%7D").await;
+        assert_eq!(response["data"].as_array().unwrap().len(), 300);
+        assert_eq!(response["warnings"][0].is_string(), is_cut);
+    }
+}

@@ -197,6 +197,67 @@ async fn cut_lists_of_traces_say_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_searches_of_tempo_and_jaeger_say_that_they_ended_at_their_limit() {
+    let sender = Sender::start();
+    sender.send(&Vec::from_iter((1..=30).map(|trace| sender.span("shop", SERVER, (trace, 1, 0), 0, 5)))).await;
+    for (limit, is_cut) in [(5, true), (29, true), (30, false)] {
+        let tempo = sender.get(&format!("/tempo/api/search?limit={limit}")).await;
+        assert_eq!(tempo["traces"].as_array().unwrap().len(), limit);
+        assert_eq!(tempo["metrics"], json!({ "completedJobs": 1, "totalJobs": 1 + u8::from(is_cut) }));
+        let jaeger = sender.get(&format!("/api/traces?limit={limit}")).await;
+        assert_eq!((&jaeger["total"], &jaeger["errors"]), (&json!(limit), &Value::Null));
+        let newer = sender.get(&format!("/api/v3/traces?query.search_depth={limit}")).await;
+        for warning in [&jaeger["warnings"][0], &newer["warnings"][0]] {
+            assert_eq!(warning.as_str().is_some_and(|text| text.contains("more traces match")), is_cut, "{limit}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_comparison_and_a_statement_say_how_long_their_cut_lists_are() {
+    let sender = Sender::start();
+    let statement = json!([{ "key": "db.statement", "value": { "stringValue": "SELECT 1" } }]);
+    let mut spans = Vec::new();
+    for trace in 1..=40 {
+        let millis = if trace <= 10 { 900 } else { 20 };
+        spans.push(sender.span("shop", SERVER, (trace, 1, 0), 0, 21 * millis / 2));
+        for step in 2..22 {
+            let start = i64::from(step - 2) * millis / 2;
+            spans.push(sender.span(&format!("step{step}"), SERVER, (trace, step, 1), start, millis / 2));
+        }
+    }
+    for step in 2..22 {
+        let mut query =
+            sender.span(&format!("step{step}"), CLIENT, (40, 100 + step, step), i64::from(step - 2) * 10, 1);
+        query["attributes"] = statement.clone();
+        spans.push(query);
+    }
+    sender.send(&spans).await;
+    let compared = sender.get("/api/v1/spans/compare?slowest=true").await;
+    let length = |list: &Value| list.as_array().unwrap().len();
+    assert_eq!((length(&compared["slow_operations"]), &compared["totals"]["slow_operations"]), (6, &json!(21)));
+    assert_eq!((length(&compared["traces"]["steps"]), &compared["traces"]["totals"]["steps"]), (16, &json!(21)));
+    let statement = &sender.get("/api/v1/statements").await["statements"][0];
+    assert_eq!((length(&statement["callers"]), &statement["has_more_callers"]), (10, &json!(true)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn too_many_operations_and_span_sets_are_reported() {
+    let sender = Sender::start();
+    let span = |number: u32| {
+        let mut span = sender.span("shop", SERVER, (1 + number / 200, 1 + (number % 200).to_le_bytes()[0], 0), 0, 5);
+        span["name"] = json!(format!("GET /orders/{number}"));
+        span
+    };
+    for (numbers, are_too_many) in [(0..100, false), (100..1_001, true)] {
+        sender.send(&Vec::from_iter(numbers.map(span))).await;
+        assert_eq!(sender.get("/api/v1/spans/compare?slowest=true").await["has_more_operations"], are_too_many);
+        let by_name = sender.get("/tempo/api/search?q=%7B%7D%7Cby(name)").await;
+        assert_eq!(by_name["metrics"]["totalJobs"], 1 + u8::from(are_too_many));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_statement_outside_requests_counts_once_if_an_orm_and_its_driver_report_it() {
     let sender = Sender::start();
     let query = |service: &str, scope: &str, trace: u32, times: Range<i64>| {

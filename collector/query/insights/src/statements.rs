@@ -81,6 +81,8 @@ pub struct Statement {
     pub services: Vec<(Box<str>, u64)>,
     /// The operations that ran it. Empty if the sample has none of them, or it ran outside requests.
     pub callers: Vec<StatementCaller>,
+    /// More operations ran it than `callers` lists.
+    pub has_more_callers: bool,
     /// The start and the trace of one of its slowest calls.
     pub example: Option<(Timestamp, TraceId)>,
     /// The query for its spans.
@@ -198,6 +200,7 @@ fn statement_of(
         total_nanos: tally.nanos.rounded(),
         services,
         callers: Vec::new(),
+        has_more_callers: false,
         example: tally.slowest.and_then(|(_, time, trace_id)| Some((Timestamp(time), trace_id?))),
         query: conditions.join(" "),
     }

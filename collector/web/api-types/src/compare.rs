@@ -26,13 +26,15 @@ pub struct Compared {
     pub alike: Vec<FieldCondition>,
     /// High-cardinality fields, such as IDs.
     pub unique: Vec<String>,
-    /// The lengths of these three lists before `limit`.
+    /// The lengths of the lists before they were cut.
     pub totals: FieldTotals,
     /// Set when the selection is largely one operation (for logs: one service) and the others are not. Add its `q` to compare like
     /// with like.
     pub main_operation: Option<SelectedOperation>,
     /// With `slowest`: the operations that have slow spans. The first one was compared.
     pub slow_operations: Vec<SlowSpans>,
+    /// With `slowest`: a service has more operations than the 1,000 that were examined.
+    pub has_more_operations: bool,
     /// Null for logs.
     pub traces: Option<TraceComparison>,
     #[serde(flatten)]
@@ -57,6 +59,14 @@ pub struct FieldTotals {
     pub differences: usize,
     pub alike: usize,
     pub unique: usize,
+    pub untested: usize,
+    pub slow_operations: usize,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TraceTotals {
+    pub differences: usize,
+    pub steps: usize,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -110,8 +120,10 @@ pub struct TraceComparison {
     pub compared: SideCounts,
     /// What other spans of the selected traces have in common. Counts are of traces.
     pub differences: Vec<FieldCondition>,
-    /// The time breakdown of the traces.
+    /// The time breakdown of the traces. Of too many steps, those that take longest.
     pub steps: Vec<StepComparison>,
+    /// The lengths of these two lists before they were cut.
+    pub totals: TraceTotals,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -39,6 +39,8 @@ pub struct Statement {
     pub services: Vec<StatementService>,
     /// Up to ten operations. Empty if the sample has none of its requests, or if it runs outside requests.
     pub callers: Vec<StatementCaller>,
+    /// More operations ran it than `callers` lists.
+    pub has_more_callers: bool,
     /// Some caller runs it in a loop.
     pub is_n_plus_one: bool,
     /// The trace and the start of one of its slowest calls.

@@ -80,6 +80,7 @@ fn statement_of(statement: &insights::Statement) -> Statement {
         p95_nano: statement.figures.p95_nanos,
         services: services.collect(),
         callers: callers.collect(),
+        has_more_callers: statement.has_more_callers,
         is_n_plus_one: statement.callers.iter().any(insights::StatementCaller::is_n_plus_one),
         trace_id: statement.example.map(|(_, id)| id.to_string()),
         trace_time: statement.example.map(|(time, _)| Time::of(time)),

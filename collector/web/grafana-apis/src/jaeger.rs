@@ -52,6 +52,9 @@ struct EnvelopeEnd {
     limit: u32,
     offset: u32,
     total: usize,
+    /// Says that a search ended at its limit. That is usual, so it is not among the `errors`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -140,7 +143,7 @@ fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
         let msg = format!("the result is incomplete ({}); try again, or use a shorter time range", reason.name());
         [JaegerError { code: StatusCode::SERVICE_UNAVAILABLE.as_u16(), msg }]
     });
-    EnvelopeEnd { errors, limit: 0, offset: 0, total }
+    EnvelopeEnd { errors, limit: 0, offset: 0, total, warnings: Vec::new() }
 }
 
 /// The version of the API that a response is for.
@@ -157,6 +160,7 @@ fn write_traces(
     snapshot: &Snapshot,
     ids: &[TraceId],
     mut cut_short: Option<CutShort>,
+    warnings: Vec<String>,
     version: Version,
 ) -> Result<Option<BufferedResponse>, ApiError> {
     let mut text = ctx.text();
@@ -193,8 +197,11 @@ fn write_traces(
     }
     let begin = if total == 0 { begin } else { "" };
     let end = match version {
-        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&ctx.lacks()))),
-        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &ctx.lacks())),
+        Version::V1 => {
+            let end = EnvelopeEnd { warnings, ..envelope_end(total, cut_short).lacking(&ctx.lacks()) };
+            format!("{begin}{}", end_after_list(&end))
+        }
+        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &ctx.lacks(), warnings)),
     };
     Ok(Some(text.finish(JSON, end)))
 }
@@ -324,17 +331,23 @@ fn search(
     version: Version,
 ) -> Result<Option<BufferedResponse>, ApiError> {
     let start = start.unwrap_or_else(|| ctx.state.clock.now().saturating_sub(LOOK_BACK));
+    let limit = number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX);
     let request = TracesRequest {
         filter: filter_of(params)?,
         range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
         order: TracesOrder::Newest,
-        limit: number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX),
+        // One more shows whether the list is cut.
+        limit: limit + 1,
     };
     ctx.is_about(request.range);
     let snapshot = ctx.snapshot();
     let found = executor::traces(&snapshot, &request, ctx.guard)?;
-    let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
-    write_traces(ctx, &snapshot, &ids, found.cut_short, version)
+    let ids: Vec<TraceId> = found.traces.iter().take(limit).map(|trace| trace.trace_id).collect();
+    let mut warnings = Vec::new();
+    if found.traces.len() > limit {
+        warnings.push(format!("more traces match than the newest {limit}; narrow the search or its time range"));
+    }
+    write_traces(ctx, &snapshot, &ids, found.cut_short, warnings, version)
 }
 
 /// `GET /api/traces/{trace_id}`
@@ -354,7 +367,7 @@ fn by_ids(ctx: &QueryContext<'_>, texts: &[String], version: Version) -> Result<
     let mut ids = texts.iter().map(|text| parse_trace_id(text)).collect::<Result<Vec<_>, _>>()?;
     let mut seen = HashSet::new();
     ids.retain(|id| seen.insert(*id));
-    write_traces(ctx, &ctx.snapshot(), &ids, None, version)?.ok_or_else(|| {
+    write_traces(ctx, &ctx.snapshot(), &ids, None, Vec::new(), version)?.ok_or_else(|| {
         let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
         ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("trace {} not found", ids.join(" or "))))
     })

@@ -198,6 +198,9 @@ pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     if response.has_more_fields {
         report.leave_out("Not all fields were compared; narrow the filter.");
     }
+    if response.has_more_operations || response.totals.slow_operations > response.slow_operations.len() {
+        report.leave_out("More operations may have slow spans; narrow the filter.");
+    }
     let elsewhere = response.traces.iter().flat_map(|traces| &traces.differences).map(|one| {
         json!({
             "field": one.field, "relation": one.relation, "value": one.value, "counts": one.counts, "q": one.q,

@@ -33,6 +33,8 @@ pub struct SpansetsRequest {
 pub struct SpansetsResult {
     /// The traces, newest first, each with its first span sets.
     pub traces: Vec<(TraceSummary, Vec<MatchedSet>)>,
+    /// A trace has more span sets than are listed.
+    pub has_more_sets: bool,
     /// How many spans were tested to find candidates.
     pub scanned: u64,
     /// Why the result is incomplete.
@@ -63,7 +65,9 @@ pub fn spansets(
     let (mut chosen, mut outlines, mut result) = (Vec::new(), Vec::new(), SpansetsResult::default());
     let late_guard = guard.later(PIPES_GRACE);
     let walked = each_candidate(snapshot, &candidates, guard, &mut |candidate, trace| {
-        let sets = shown(trace.sets(query, &late_guard)?, trace, *spans_max);
+        let sets = trace.sets(query, &late_guard)?;
+        result.has_more_sets |= sets.len() > SPANSET_SPANS_MAX;
+        let sets = shown(sets, trace, *spans_max);
         if !sets.is_empty() {
             result.memory.push(late_guard.reserve(sets.iter().map(bytes_of).sum())?);
             chosen.push(candidate);

@@ -51,6 +51,8 @@ pub struct DurationsRequest {
 pub struct DurationsResult<T> {
     /// The result.
     pub found: T,
+    /// A service has more operations than were examined for slow spans.
+    pub has_more_operations: bool,
     /// How many spans were put to the filter.
     pub scanned: u64,
     /// Why the result is incomplete.
@@ -88,7 +90,13 @@ pub fn durations(
     for (start, counts) in scan.outputs.into_iter().flatten() {
         add_to(found.entry(start).or_insert_with(|| vec![0; CLASSES]), &counts);
     }
-    Ok(DurationsResult { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(DurationsResult {
+        found,
+        has_more_operations: false,
+        scanned: scan.scanned,
+        cut_short: scan.cut_short,
+        work: scan.work,
+    })
 }
 
 /// Lists the operations that have slow spans. Those whose slow spans cost most time come first.
@@ -99,7 +107,8 @@ pub fn slow_operations(
 ) -> Result<DurationsResult<Vec<SlowOperation>>, QueryError> {
     let scan = scan_all(snapshot, &request.filter, request.range, guard, || Ok(ByOperation::default()))?;
     let mut all: BTreeMap<(Box<str>, Box<str>), Counted> = BTreeMap::new();
-    for (service, names) in scan.outputs.into_iter().flatten() {
+    let has_more_operations = scan.outputs.iter().any(|output| output.has_more);
+    for (service, names) in scan.outputs.into_iter().flat_map(|output| output.services) {
         for (name, counted) in names {
             let sum = all.entry((service.clone(), name)).or_default();
             add_to(&mut sum.counts, &counted.counts);
@@ -122,7 +131,13 @@ pub fn slow_operations(
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|(rank, _)| Reverse(*rank));
     let found = ranked.into_iter().map(|(_, operation)| operation).collect();
-    Ok(DurationsResult { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(DurationsResult {
+        found,
+        has_more_operations,
+        scanned: scan.scanned,
+        cut_short: scan.cut_short,
+        work: scan.work,
+    })
 }
 
 fn add_to(sums: &mut [u64], counts: &[u64]) {
@@ -210,6 +225,8 @@ impl Default for Counted {
 struct ByOperation {
     /// By service, then by name.
     services: HashMap<Box<str>, HashMap<Box<str>, Counted>>,
+    /// A service has more names than are counted.
+    has_more: bool,
 }
 
 impl Accumulator for ByOperation {
@@ -238,7 +255,10 @@ impl Accumulator for ByOperation {
                     held.take(ENTRY_BYTES + (3 * size_of::<Counted>() + service.len() + name.len()) as u64)?;
                     operations.insert(name.into(), Counted::default());
                 }
-                let Some(counted) = operations.get_mut(name) else { continue };
+                let Some(counted) = operations.get_mut(name) else {
+                    self.has_more = true;
+                    continue;
+                };
                 counted.counts[class_of(durations[*row])] += 1;
                 counted.roots += u64::from(spans.parent_span_id(*row).is_none());
             }
@@ -248,9 +268,9 @@ impl Accumulator for ByOperation {
 }
 
 impl ParallelAccumulator for ByOperation {
-    type Output = HashMap<Box<str>, HashMap<Box<str>, Counted>>;
+    type Output = ByOperation;
 
     fn finish(self) -> Self::Output {
-        self.services
+        self
     }
 }

@@ -26,6 +26,8 @@ pub struct ComparedTraces {
     pub elsewhere: Comparison,
     /// The steps of the selected traces, in the order in which they begin.
     pub steps: Vec<ComparedStep>,
+    /// How many such steps there are. Of too many, `steps` has those that take longest.
+    pub step_count: usize,
 }
 
 /// A selected span.
@@ -111,8 +113,8 @@ pub(super) fn compare(
         let is_repeated = own.any(|own| own.query == found.query || found.relation != Relation::Equals);
         found.explained_by.is_none() && !is_repeated
     });
-    let steps = compared_steps(steps, elsewhere.compared.selected);
-    Ok(ComparedTraces { median_nanos, examples, elsewhere, steps })
+    let (steps, step_count) = compared_steps(steps, elsewhere.compared.selected);
+    Ok(ComparedTraces { median_nanos, examples, elsewhere, steps, step_count })
 }
 
 fn reason_ends_query(reason: executor::CutShort) -> bool {
@@ -164,8 +166,8 @@ fn add_steps(steps: &mut Steps, side: Side, trace_id: TraceId, journey: Vec<Requ
     }
 }
 
-/// The steps that at least a tenth of the selected traces have; of too many, those that take longest.
-fn compared_steps(steps: Steps, selected_traces: u64) -> Vec<ComparedStep> {
+/// The steps that at least a tenth of the selected traces have; of too many, those that take longest. Also the number of all.
+fn compared_steps(steps: Steps, selected_traces: u64) -> (Vec<ComparedStep>, usize) {
     let compared = steps.into_iter().filter_map(|((depth, kind, name, work), mut visits)| {
         SIDES.into_iter().for_each(|side| visits.of_mut(side).sort_by_key(|visit| visit.own_nanos));
         let visits = Sides { selected: &visits.selected, others: &visits.others };
@@ -177,7 +179,8 @@ fn compared_steps(steps: Steps, selected_traces: u64) -> Vec<ComparedStep> {
     });
     let mut compared: Vec<(usize, ComparedStep)> = compared.collect();
     compared.sort_by_key(|(_, step)| Reverse(step.own_nanos.selected));
+    let count = compared.len();
     compared.truncate(COMPARED_STEPS_MAX);
     compared.sort_by_key(|(place, step)| (*place, step.depth));
-    compared.into_iter().map(|(_, step)| step).collect()
+    (compared.into_iter().map(|(_, step)| step).collect(), count)
 }

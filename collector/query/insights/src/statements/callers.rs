@@ -70,6 +70,7 @@ pub(super) fn add_callers(
         let callers = counts.remove(&statement.id).into_iter().flatten();
         statement.callers = callers.map(|((service, operation), calls)| caller_of(service, operation, calls)).collect();
         statement.callers.sort_by_key(|caller| std::cmp::Reverse((caller.is_n_plus_one(), caller.calls)));
+        statement.has_more_callers = statement.callers.len() > CALLERS_MAX;
         statement.callers.truncate(CALLERS_MAX);
     }
     Ok(is_complete)

@@ -13,12 +13,12 @@ use api_core::state::Routes;
 use api_core::time_param;
 use api_types::compare::{
     Compared, DurationBucket, FieldCondition, FieldTotals, SelectedOperation, SelectedSpan, SideCounts, SideDurations,
-    SlowSpans, SpanDurations, StepComparison, TraceComparison,
+    SlowSpans, SpanDurations, StepComparison, TraceComparison, TraceTotals,
 };
 use basics::Timestamp;
 use insights::{
-    CompareRequest, CompareResult, ComparedTraces, DurationsRequest, Explanation, RecordSet, Relation, Sides,
-    SlowOperation, duration_bound, of_operation,
+    CompareRequest, CompareResult, ComparedTraces, DurationsRequest, DurationsResult, Explanation, RecordSet, Relation,
+    Sides, SlowOperation, duration_bound, of_operation,
 };
 use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal};
 use schemars::JsonSchema;
@@ -91,7 +91,7 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
         insights::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
     };
     let (response, slow) = match selection(ctx, &params, present)? {
-        Some(selected) => (compare(filter, selected)?, Vec::new()),
+        Some(selected) => (compare(filter, selected)?, DurationsResult::default()),
         None => {
             let slow =
                 insights::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
@@ -102,12 +102,12 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
                 None => CompareResult::default(),
             };
             response.note(slow.scanned, slow.cut_short, slow.work);
-            (response, slow.found)
+            (response, slow)
         }
     };
     let records = &response.records;
     let query_of = |filter: &Filter| search_lang::render(filter, present.signal).unwrap_or_default();
-    let slow_operations = slow.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
+    let slow_operations = slow.found.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
         service: one.service.to_string(),
         name: one.name.to_string(),
         slow_from_nano: one.slow_from_nanos,
@@ -130,6 +130,8 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
             differences: records.differences.len(),
             alike: records.alike.len(),
             unique: records.unique.len(),
+            untested: records.untested.len(),
+            slow_operations: slow.found.len(),
         },
         main_operation: response.main_operation.as_ref().map(|main| SelectedOperation {
             service: main.service.to_string(),
@@ -138,6 +140,7 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
             q: query_of(&of_operation(&main.service, main.name.as_deref())),
         }),
         slow_operations: slow_operations.collect(),
+        has_more_operations: slow.has_more_operations,
         traces: response.traces.as_ref().map(|traces| trace_comparison(traces, limit)),
         effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
@@ -245,6 +248,7 @@ fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison {
         compared: counts(traces.elsewhere.compared),
         differences: conditions(&traces.elsewhere.differences, limit),
         steps: steps.collect(),
+        totals: TraceTotals { differences: traces.elsewhere.differences.len(), steps: traces.step_count },
     }
 }
 

@@ -47,7 +47,7 @@ struct Traces {
     result: TracesData,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<Incomplete>,
-    /// Names the collectors whose spans may be missing.
+    /// Says that a search ended at its limit, and names the collectors whose spans may be missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
@@ -173,7 +173,11 @@ fn warnings(ctx: &QueryContext<'_>) -> Vec<String> {
 }
 
 /// The members `error` and `warnings`, each with the comma before it; empty for a complete response.
-pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &DataGaps) -> String {
-    let error = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error)));
-    error.into_iter().chain(lacks.text().map(|text| format!(",\"warnings\":{}", text_of(&[text])))).collect()
+pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &DataGaps, mut warnings: Vec<String>) -> String {
+    let mut members = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error))).unwrap_or_default();
+    warnings.extend(lacks.text());
+    if !warnings.is_empty() {
+        members.push_str(&format!(",\"warnings\":{}", text_of(&warnings)));
+    }
+    members
 }

@@ -42,6 +42,9 @@ pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<Buff
     let found = executor::patterns(&reader.snapshot, &patterns_request, reader.guard)?;
     reader.note(found.cut_short);
     reader.note_missing(range);
+    if found.has_more {
+        reader.warnings.push(format!("the list is cut: it shows the {LOKI_PATTERNS_MAX} most frequent patterns"));
+    }
     let pattern = |facts: &PatternFacts| {
         let seconds = found.bucket_starts.iter().map(|start| start.0.div_euclid(1_000_000_000));
         let samples = seconds.zip(facts.trend.iter().copied()).filter(|(_, count)| *count > 0).collect();

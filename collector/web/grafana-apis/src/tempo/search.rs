@@ -130,14 +130,18 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
         stages.push(Spanset::Test(SpanExpr::binary(SpanExpr::TraceDuration, operator, limit)));
     }
     stages.extend(parts.into_iter().reduce(|left, right| Spanset::And(Box::new(left), Box::new(right))));
+    let limit = count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?;
     let request = SpansetsRequest {
         query: Spanset::Pipeline(stages),
         range: range_of(ctx, params.start.as_ref(), params.end.as_ref())?,
-        limit: count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?,
+        // One more shows whether the list is cut.
+        limit: limit + 1,
         spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
     };
-    let response = executor::spansets(&ctx.snapshot(), &request, ctx.guard)?;
-    let metrics = progress(ctx, response.traces.len(), response.cut_short)?;
+    let mut response = executor::spansets(&ctx.snapshot(), &request, ctx.guard)?;
+    let is_cut = response.traces.len() > limit || response.has_more_sets;
+    response.traces.truncate(limit);
+    let metrics = progress(ctx, response.traces.len(), response.cut_short)?.cut_if(is_cut);
     // One trace at a time, because a query may name a long attribute of a resource for each span.
     let mut text = ctx.text();
     let labels = ServiceLabels::of(response.traces.iter().flat_map(|(_, sets)| sets).flat_map(|set| &set.spans));

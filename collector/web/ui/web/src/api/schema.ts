@@ -3140,6 +3140,8 @@ export interface components {
             explain?: components["schemas"]["Explanation"];
             /** @description The records have more fields than the 2,000 that were compared. */
             has_more_fields: boolean;
+            /** @description With `slowest`: a service has more operations than the 1,000 that were examined. */
+            has_more_operations: boolean;
             /** @description How many traces those records belong to; a record without a trace counts as one. */
             independent: components["schemas"]["SideCounts"];
             /** @description One side has too few independent records for a significant difference. */
@@ -3162,7 +3164,7 @@ export interface components {
             slow_operations: components["schemas"]["SlowSpans"][];
             /** Format: double */
             took_ms: number;
-            /** @description The lengths of these three lists before `limit`. */
+            /** @description The lengths of the lists before they were cut. */
             totals: components["schemas"]["FieldTotals"];
             /** @description Null for logs. */
             traces: components["schemas"]["TraceComparison"] | null;
@@ -3611,7 +3613,11 @@ export interface components {
             /** Format: uint */
             differences: number;
             /** Format: uint */
+            slow_operations: number;
+            /** Format: uint */
             unique: number;
+            /** Format: uint */
+            untested: number;
         };
         FieldUsage: {
             /** @description The name in query syntax: an attribute's key, or `body.name` for a field of a structured body. */
@@ -5661,6 +5667,8 @@ export interface components {
             database: string;
             /** Format: uint64 */
             errors: number;
+            /** @description More operations ran it than `callers` lists. */
+            has_more_callers: boolean;
             /** @description Equal in all responses of one version. */
             id: string;
             /** @description Some caller runs it in a loop. */
@@ -5865,8 +5873,10 @@ export interface components {
             examples: components["schemas"]["SelectedSpan"][];
             /** @description The median duration of the compared spans. */
             median_nano: components["schemas"]["SideDurations"];
-            /** @description The time breakdown of the traces. */
+            /** @description The time breakdown of the traces. Of too many steps, those that take longest. */
             steps: components["schemas"]["StepComparison"][];
+            /** @description The lengths of these two lists before they were cut. */
+            totals: components["schemas"]["TraceTotals"];
         };
         TraceService: {
             /** Format: uint64 */
@@ -5908,6 +5918,12 @@ export interface components {
             time_unix_nano: string;
             /** @description 32 hexadecimal digits. */
             trace_id: string;
+        };
+        TraceTotals: {
+            /** Format: uint */
+            differences: number;
+            /** Format: uint */
+            steps: number;
         };
         Traces: {
             cut_short: components["schemas"]["CutShortReason"];
@@ -6011,6 +6027,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -6084,6 +6102,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -6118,6 +6138,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -6153,6 +6175,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -6201,6 +6225,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -6238,6 +6264,8 @@ export interface operations {
                         offset: number;
                         /** Format: uint */
                         total: number;
+                        /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
+                        warnings?: string[];
                     };
                 };
             };
@@ -11329,7 +11357,7 @@ export interface operations {
                             /** @description As in OTLP's JSON. */
                             resourceSpans: unknown[];
                         };
-                        /** @description Names the collectors whose spans may be missing. */
+                        /** @description Says that a search ended at its limit, and names the collectors whose spans may be missing. */
                         warnings?: string[];
                     };
                 };
@@ -11368,7 +11396,7 @@ export interface operations {
                             /** @description As in OTLP's JSON. */
                             resourceSpans: unknown[];
                         };
-                        /** @description Names the collectors whose spans may be missing. */
+                        /** @description Says that a search ended at its limit, and names the collectors whose spans may be missing. */
                         warnings?: string[];
                     };
                 };

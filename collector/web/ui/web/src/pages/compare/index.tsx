@@ -288,7 +288,7 @@ function Notes({
 }) {
   const {
     signal,
-    response: { traces, slow_operations: slow },
+    response: { traces, slow_operations: slow, totals, has_more_operations },
     among,
     selected,
     during,
@@ -372,6 +372,7 @@ function Notes({
           </ul>
         </section>
       )}
+      {(has_more_operations || totals.slow_operations > slow.length) && <p class="cut">{text().moreSlow}</p>}
     </aside>
   );
 }

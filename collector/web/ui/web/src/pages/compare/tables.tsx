@@ -80,7 +80,7 @@ export function Conditions({ title, conditions, of, chosen, links }: Listed) {
   );
 }
 
-export function Steps({ traces: { steps, compared } }: { traces: NonNullable<CompareResponse['traces']> }) {
+export function Steps({ traces: { steps, compared, totals } }: { traces: NonNullable<CompareResponse['traces']> }) {
   if (steps.length === 0) return null;
   // A step counts by the share of the traces that have it.
   const weights = steps.map((step) => (step.own_nano.selected ?? 0) * step.traces.selected);
@@ -124,6 +124,9 @@ export function Steps({ traces: { steps, compared } }: { traces: NonNullable<Com
         </tbody>
       </table>
       <p class="aside">{text().steps(count(compared.selected), count(compared.others))}</p>
+      {totals.steps > steps.length && (
+        <p class="cut">{text().longestSteps(count(steps.length), count(totals.steps))}</p>
+      )}
     </>
   );
 }

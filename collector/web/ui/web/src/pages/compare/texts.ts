@@ -81,6 +81,8 @@ export const text = texts({
     openOne: 'View example',
     steps: (selected: string, others: string) =>
       `Self time per step, from ${plural(selected, 'selected trace')} and ${plural(others, 'other')}.`,
+    longestSteps: (shown: string, all: string) => `The ${shown} longest of ${all} steps are shown.`,
+    moreSlow: 'More operations may have slow spans. Narrow the query.',
     next: 'Next steps',
     onlyValue: (what: string) => `Filter by ${what}`,
     allBut: (what: string) => `Exclude ${what}`,
@@ -167,6 +169,8 @@ export const text = texts({
     openOne: '예시 보기',
     steps: (selected: string, others: string) =>
       `대기 시간을 뺀 단계별 자체 시간입니다. 선택한 트레이스 ${selected}개와 나머지 ${others}개 기준입니다.`,
+    longestSteps: (shown: string, all: string) => `${all}개 단계 중 가장 오래 걸린 ${shown}개만 표시합니다.`,
+    moreSlow: '느린 스팬이 있는 오퍼레이션이 더 있을 수 있습니다. 범위를 좁혀 보세요.',
     next: '다음 단계',
     onlyValue: (what: string) => `${what}만 보기`,
     allBut: (what: string) => `${what} 제외`,

@@ -25,6 +25,7 @@ export function Detail({ statement, isSampled }: { statement: Statement; isSampl
       <dl>{facts.flatMap(([name, value]) => (value ? [<dt>{name}</dt>, <dd>{value}</dd>] : []))}</dl>
       {callers.length > 0 && <Callers callers={callers} />}
       <p class="remark">
+        {statement.has_more_callers && `${text().moreCallers} `}
         {statement.is_n_plus_one && `${text().loop} `}
         {callers.length > 0 ? isSampled && text().sampled : isSampled ? text().noSampledCallers : text().noCallers}
       </p>
