@@ -3,6 +3,8 @@
 //! Each matching trace has a span that meets a filter of the query. The rarest such filter finds candidates, which are read
 //! whole, in batches that grow. So a search that is soon satisfied reads little, and any other reads the range a few times.
 //!
+//! Only the spans of the result must be in the range. A filter on their relatives or their root is searched [`AROUND`] it.
+//!
 //! Start at [`each_candidate`].
 
 use super::evaluate::{LeafReader, Leaves, SpanFacts, Trace};
@@ -30,7 +32,7 @@ const SEEN_BYTES: u64 = 40;
 pub(super) struct Candidates<'q> {
     pub(super) query: &'q Spanset,
     pub(super) leaves: &'q Leaves<'q>,
-    /// The range that the span which makes a trace a candidate must overlap.
+    /// The range that a span of the result must overlap. Traces without one may be candidates too.
     pub(super) range: TimeRange,
     /// The size of the first batch.
     pub(super) first_count: usize,
@@ -79,36 +81,71 @@ pub(super) fn each_candidate(
     }
 }
 
-/// The filter whose first batch reaches back furthest, with that batch.
+/// The filter that is expected to find the fewest candidates, with its first batch.
 fn rarest(
     snapshot: &Snapshot,
     candidates: &Candidates<'_>,
     walked: &mut Walked,
     guard: &QueryGuard,
 ) -> Result<(TracesRequest, ChosenTraces), QueryError> {
-    let mut best: Option<(TracesRequest, ChosenTraces)> = None;
-    let filters = needed(candidates.query);
-    for filter in if filters.is_empty() { vec![Filter::All] } else { filters }.into_iter().take(FILTERS_COMPARED_MAX) {
-        let (range, limit) = (candidates.range, candidates.first_count);
+    let Candidates { query, range, first_count: limit, .. } = *candidates;
+    let around = TimeRange { start: range.start.saturating_sub(AROUND), end: range.end.saturating_add(AROUND) };
+    let mut filters = needed(query);
+    filters.truncate(FILTERS_COMPARED_MAX);
+    if !filters.iter().any(|needed| needed.is_of_result) {
+        filters.push(Needed { filter: Filter::All, is_of_result: true });
+    }
+    let earliest = earliest_time(snapshot);
+    let mut best: Option<(f64, TracesRequest, ChosenTraces)> = None;
+    for Needed { filter, is_of_result } in filters {
+        let range = if is_of_result { range } else { around };
         let request = TracesRequest { filter, range, order: TracesOrder::Newest, limit };
         let found = newest(snapshot, &request, None, guard)?;
         walked.scanned += found.scanned;
         if found.chosen.len() < limit {
             return Ok((request, found));
         }
-        if best.as_ref().is_none_or(|(_, known)| found.oldest < known.oldest) {
-            best = Some((request, found));
+        let batches = batches_until(range.start.max(earliest), &found.chosen);
+        if best.as_ref().is_none_or(|(fewest, ..)| batches < *fewest) {
+            best = Some((batches, request, found));
         }
     }
-    Ok(best.expect("there was a filter"))
+    let (_, request, found) = best.expect("there was a filter");
+    Ok((request, found))
 }
 
-/// Filters that are each met by some span of every matching trace.
-fn needed(query: &Spanset) -> Vec<Filter> {
+/// No span began before this. A database may have spans of any time.
+fn earliest_time(snapshot: &Snapshot) -> Timestamp {
+    if snapshot.external().is_some() {
+        return Timestamp::MIN;
+    }
+    let parts = snapshot.parts().iter().map(|part| part.time_range().start);
+    parts.chain(snapshot.batches().iter().map(|batch| batch.time_range().start)).min().unwrap_or(Timestamp::MIN)
+}
+
+/// Estimates how many batches like this one it takes to get back to `start`.
+fn batches_until(start: Timestamp, batch: &[Chosen]) -> f64 {
+    let (Some(newest), Some(oldest)) = (batch.first(), batch.last()) else { return 0.0 };
+    let newest = Timestamp(newest.time);
+    newest.since(start).as_secs_f64() / newest.since(Timestamp(oldest.time)).as_secs_f64().max(1e-9)
+}
+
+/// A filter that some span of every matching trace meets.
+pub(super) struct Needed {
+    pub(super) filter: Filter,
+    /// That span is in the result.
+    is_of_result: bool,
+}
+
+fn needed(query: &Spanset) -> Vec<Needed> {
     match query {
         Spanset::Select(condition) => needed_for(condition),
         Spanset::Related(_, relation, right) if relation.is_negated => needed(right),
-        Spanset::And(left, right) | Spanset::Related(left, _, right) => [needed(left), needed(right)].concat(),
+        Spanset::Related(left, relation, right) if !relation.is_union => {
+            let relatives = needed(left).into_iter().map(|needed| Needed { is_of_result: false, ..needed });
+            relatives.chain(needed(right)).collect()
+        }
+        Spanset::And(left, right) | Spanset::Related(left, _, right) => both(needed(left), needed(right)),
         Spanset::Or(left, right) => either(needed(left), needed(right)),
         Spanset::Pipeline(stages) => stages.iter().flat_map(needed).collect(),
         Spanset::By(..) | Spanset::Coalesce | Spanset::Test(_) => Vec::new(),
@@ -116,33 +153,43 @@ fn needed(query: &Spanset) -> Vec<Filter> {
 }
 
 /// Like [`needed`]. Unless the condition is about the root, the span for which it holds meets them all.
-pub(super) fn needed_for(condition: &SpanExpr) -> Vec<Filter> {
+pub(super) fn needed_for(condition: &SpanExpr) -> Vec<Needed> {
+    let of_result = |filter| vec![Needed { filter, is_of_result: true }];
     match condition {
         SpanExpr::Matches(Filter::All) => Vec::new(),
-        SpanExpr::Matches(filter) => vec![filter.clone()],
+        SpanExpr::Matches(filter) => of_result(filter.clone()),
         SpanExpr::RootMatches(filter) => {
             let has_parent = Filter::Exists(Field::Record(RecordField::ParentSpanId));
-            vec![Filter::And(vec![Filter::Not(Box::new(has_parent)), filter.clone()])]
+            let filter = Filter::And(vec![Filter::Not(Box::new(has_parent)), filter.clone()]);
+            vec![Needed { filter, is_of_result: false }]
         }
         SpanExpr::Binary(left, BinaryOperator::Or, right) => either(needed_for(left), needed_for(right)),
-        SpanExpr::Binary(left, BinaryOperator::And, right) => [needed_for(left), needed_for(right)].concat(),
+        SpanExpr::Binary(left, BinaryOperator::And, right) => both(needed_for(left), needed_for(right)),
         // A comparison is false, and a calculation missing, if an attribute in it is missing.
         SpanExpr::Binary(left, _, right) => {
             let is_operand = |side: &&SpanExpr| match side {
                 SpanExpr::Binary(_, operator, _) => operator.is_arithmetic(),
                 other => matches!(other, SpanExpr::Field(_)),
             };
-            let all: Vec<Filter> = [&**left, &**right].into_iter().filter(is_operand).flat_map(needed_for).collect();
-            if all.is_empty() { all } else { vec![Filter::And(all)] }
+            let operands = [&**left, &**right].into_iter().filter(is_operand);
+            let all: Vec<Filter> = operands.flat_map(needed_for).map(|needed| needed.filter).collect();
+            if all.is_empty() { Vec::new() } else { of_result(Filter::And(all)) }
         }
-        SpanExpr::Field(field @ (Field::Attribute(_) | Field::Scoped(..))) => vec![Filter::Exists(field.clone())],
+        SpanExpr::Field(field @ (Field::Attribute(_) | Field::Scoped(..))) => of_result(Filter::Exists(field.clone())),
         SpanExpr::Constant(_) | SpanExpr::Field(_) | SpanExpr::RootField(_) | SpanExpr::Not(_) => Vec::new(),
         SpanExpr::TraceDuration | SpanExpr::ChildCount | SpanExpr::Aggregate(..) => Vec::new(),
     }
 }
 
-fn either(left: Vec<Filter>, right: Vec<Filter>) -> Vec<Filter> {
-    left.into_iter().zip(right).take(1).map(|(left, right)| Filter::Or(vec![left, right])).collect()
+fn both(mut left: Vec<Needed>, right: Vec<Needed>) -> Vec<Needed> {
+    left.extend(right);
+    left
+}
+
+fn either(left: Vec<Needed>, right: Vec<Needed>) -> Vec<Needed> {
+    let (Some(left), Some(right)) = (left.into_iter().next(), right.into_iter().next()) else { return Vec::new() };
+    let is_of_result = left.is_of_result && right.is_of_result;
+    vec![Needed { filter: Filter::Or(vec![left.filter, right.filter]), is_of_result }]
 }
 
 /// The spans of some traces.

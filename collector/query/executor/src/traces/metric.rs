@@ -17,7 +17,7 @@ use hashbrown::HashMap;
 use model::{Aggregate, Filter, MetricFunction, MetricStage, SpanExpr, Spanset, TimeRange, TraceMetric, Value};
 use record_store::{RecordColumns, Snapshot};
 
-/// Spans of a trace this far outside of the range may still make it a candidate.
+/// The other side of `&&` may be this far outside of the range, and still make its trace a candidate.
 const CANDIDATE_MARGIN: std::time::Duration = std::time::Duration::from_secs(600);
 
 /// The parameters of the query.
@@ -64,7 +64,8 @@ pub fn trace_metric(
     if let (Spanset::Select(condition), false) = (query, leaves.needs_trace) {
         let make =
             || Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() });
-        let scan = scan_all(snapshot, &Filter::And(needed_for(condition)), windows.range(), guard, make)?;
+        let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
+        let scan = scan_all(snapshot, &filter, windows.range(), guard, make)?;
         scan.outputs.into_iter().for_each(|other| table.absorb(other));
         (result.cut_short, result.memory) = (scan.cut_short, scan.memory);
     } else {

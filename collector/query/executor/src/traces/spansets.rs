@@ -66,13 +66,15 @@ pub fn spansets(
     let late_guard = guard.later(PIPES_GRACE);
     let walked = each_candidate(snapshot, &candidates, guard, &mut |candidate, trace| {
         let sets = trace.sets(query, &late_guard)?;
+        let overlaps = |span: &Outline| span.start < range.end.0 && span.end() >= range.start.0;
+        if !sets.iter().flat_map(|set| &set.spans).any(|span| overlaps(&trace.spans[*span])) {
+            return Ok(true);
+        }
         result.has_more_sets |= sets.len() > SPANSET_SPANS_MAX;
         let sets = shown(sets, trace, *spans_max);
-        if !sets.is_empty() {
-            result.memory.push(late_guard.reserve(sets.iter().map(bytes_of).sum())?);
-            chosen.push(candidate);
-            outlines.push((candidate.trace_id, sets));
-        }
+        result.memory.push(late_guard.reserve(sets.iter().map(bytes_of).sum())?);
+        chosen.push(candidate);
+        outlines.push((candidate.trace_id, sets));
         Ok(chosen.len() < *limit)
     })?;
     let (scanned, cut_short, work) = (walked.scanned, walked.cut_short, Default::default());

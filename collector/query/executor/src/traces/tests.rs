@@ -196,3 +196,32 @@ fn a_structural_query_sees_far_spans_however_many_candidates_it_has() {
         }
     }
 }
+
+#[test]
+fn the_spans_that_a_result_is_related_to_may_be_outside_the_range() {
+    const HOUR: i64 = 3_600_000_000_000;
+    // Each order is billed three hours later. Only some orders are urgent, and only the even ones are billed within the range.
+    let name = |trace: u8| if trace <= 6 { "urgent" } else { "order" };
+    let orders = (1..=60).map(|trace| span("shop", name(trace), (trace, 1, 0), HOUR + i64::from(trace), 5));
+    let bills = (1..=60).map(|trace| span("bank", "bill", (trace, 2, 1), (4 + 2 * i64::from(trace % 2)) * HOUR, 5));
+    let snapshot = stored(&[orders.collect(), bills.collect()], true);
+    let range = TimeRange { start: Timestamp(3 * HOUR), end: Timestamp(5 * HOUR) };
+    for (text, count) in
+        [(r#"{name="urgent"} > {}"#, 3), (r#"{name="order"} >> {name="bill"}"#, 27), (r#"{rootName="urgent"}"#, 3)]
+    {
+        for limit in [2, 10, 100] {
+            let query = search_lang::traceql::parse(text).unwrap().spanset;
+            let request = SpansetsRequest { query, range, limit, spans_max: 1 };
+            assert_eq!(
+                spansets(&snapshot, &request, &unlimited_guard()).unwrap().traces.len(),
+                limit.min(count),
+                "{text}"
+            );
+        }
+        let query = search_lang::traceql::parse(&format!("{text} | count_over_time()")).unwrap();
+        let windows = crate::Windows::of(range);
+        let request = TraceMetricRequest { query: &query.spanset, metric: query.metric.as_ref().unwrap(), windows };
+        let series = trace_metric(&snapshot, request, &unlimited_guard()).unwrap().series;
+        assert_eq!(series[0].values, [Some(count as f64)], "{text}");
+    }
+}
