@@ -29,7 +29,11 @@ pub(crate) fn of_seal(head: &Head, settings: &PartSettings) -> u64 {
 
 /// The memory that merging these parts needs: one row group of each input whose times overlap, and one of the output.
 pub(crate) fn of_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
-    let group_bytes = |part: &&PartEntry| of_group(part.raw_bytes, part.records, part.row_groups.into());
+    // Row groups that are smaller than the settings allow have many columns, whose footers take what the rows save.
+    let group_bytes = |part: &&PartEntry| {
+        let groups = group_count(part.raw_bytes, part.records, settings).min(part.row_groups.into());
+        of_group(part.raw_bytes, part.records, groups)
+    };
     let open_at_start_of = |part: &&PartEntry| -> u64 {
         let is_open = |other: &&&PartEntry| (other.time_min..=other.time_max).contains(&part.time_min);
         inputs.iter().filter(is_open).map(group_bytes).sum()
