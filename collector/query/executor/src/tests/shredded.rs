@@ -132,9 +132,56 @@ proptest! {
 
 #[test]
 fn a_value_is_found_however_its_line_escapes_it() {
-    for line in [r#"{"user":"u7"}"#, r#"{"user":"\u00757"}"#, r#"{"\u0075ser":"u7"}"#, r#"user="u\7""#] {
+    for line in [r#"{"user":"u7"}"#, r#"{"user":"\u00757"}"#, r#"{"\u0075ser":"u7"}"#, r#"user="u\x37""#] {
         check("body.user=\"u7\"", &[record(line), record(line), record("user=x"), record("user=x")], &[0, 1]);
     }
+}
+
+#[test]
+fn a_logfmt_value_is_found_as_its_writer_meant_it() {
+    for (written, meant) in [
+        (r"caf\u00e9", "café"),
+        (r"caf\xc3\xa9 \303\251", "café é"),
+        (r"\ud83d\ude00 \U0001f600 \u{1F600}", "😀 😀 😀"),
+        (r"\a\b\f\t\v\0", "\x07\x08\x0c\t\x0b\0"),
+        (r"\x1b[0m \e[0m \033[0m", "\x1b[0m \x1b[0m \x1b[0m"),
+        (r#"\"a\" \'b\' \/ \#{c} \\u00e9"#, r#""a" 'b' / #{c} \u00e9"#),
+        (r"no\xff\tUTF-8 \ud83d", "no\\xff\tUTF-8 \u{fffd}"),
+        (r"C:\Users\bob\new\x64", r"C:\Users\bob\new\x64"),
+        (r#"open \"\\host\share\table\""#, r#"open "\\host\share\table""#),
+        (r"\d+ \u12 \u00e9", r"\d+ \u12 é"),
+    ] {
+        let line = format!("msg=\"{written}\" n=1");
+        let records = [record(&line), record(&line), record("msg=x"), record("msg=x")];
+        let quoted = meant.replace('\\', r"\\").replace('"', "\\\"");
+        for field in ["body.msg", "message"] {
+            check(&format!("{field}=\"{quoted}\""), &records, &[0, 1]);
+        }
+    }
+}
+
+#[test]
+fn each_value_of_a_repeated_key_is_found() {
+    let map = |key: &str, value: Value| Value::Map(vec![(key.into(), value)]);
+    let mut records = Vec::from(
+        [
+            r#"{"ctx":{"user":"a","user":"b"}}"#,
+            r#"{"ctx":{"user":"a"},"ctx":{"user":"b"}}"#,
+            r#"{"ctx":5,"ctx":[{"user":"a"}],"\u0063tx":{"user":"b"}}"#,
+            r#"{"ctx":[{"user":"a","user":"b"}]}"#,
+            r#"{"ctx.user":"a","n":1,"ctx.user":"b"}"#,
+            r#"ctx.user=a n=1 ctx.user="b""#,
+            r#"{"ctx":{"user":"a"},"n":1}"#,
+            "ctx.user=a n=1",
+        ]
+        .map(record),
+    );
+    let twice = vec![("ctx".into(), map("user", text("a"))), ("ctx".into(), map("user", text("b")))];
+    records.push(Record { body: Value::Map(twice.clone()), ..record("") });
+    records.push(Record { attributes: twice, ..record("") });
+    check("body.ctx.user=b", &records, &[0, 1, 2, 3, 4, 5, 8]);
+    check("body.ctx.user=a NOT body.ctx.user:b", &records, &[6, 7]);
+    check("ctx.user=a ctx.user=b", &records, &[9]);
 }
 
 #[test]
@@ -198,6 +245,27 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
     let snapshot = part_of(lines, PartSettings::SEALED.fit_into(64 * MIB));
-    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 10 * MIB)).unwrap();
+    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
+}
+
+#[test]
+fn a_row_group_holds_no_more_than_a_query_is_charged_for_it() {
+    // Each value begins with the time of its record, which is stored as a reference, and has an escape.
+    let time = record("").position.time;
+    for (start, escape) in [(String::new(), ""), (String::new(), r"\n"), (time.to_string(), r"\n")] {
+        let line = |number: u32| format!(r#"{{"msg":"{start} {}{escape}{}"}}"#, "x".repeat(2_000), number % 3);
+        let snapshot = part_of((0..500).map(line), PartSettings::SEALED);
+        let group = snapshot.parts()[0].part().groups().unwrap().remove(0);
+        let charged = crate::scan::open_bytes(&group);
+        let batch = group.open();
+        let lines = batch.shredded().unwrap();
+        lines.values(0);
+        for row in 0..batch.len() {
+            lines.line(row);
+        }
+        record_store::RecordColumns::of(&batch).body();
+        let held = batch.memory_bytes();
+        assert!(held <= charged, "{held} of {charged} bytes with {start:?} and {escape:?}");
+    }
 }

@@ -8,11 +8,12 @@
 use super::clocks::Clocks;
 use super::outline::Outline;
 use super::relations::Tree;
+use crate::compensated_sum::CompensatedSum;
 use crate::limits::SPANSETS_MAX;
 use crate::pipeline::{Cell, View, touch_fields};
 use crate::scan::Matches;
 use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Stop};
-use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, Value};
+use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, SpanStatus, Spanset, Value};
 use record_store::RecordColumns;
 use std::cell::OnceCell;
 use std::cmp::Ordering;
@@ -103,12 +104,16 @@ impl LeafReader<'_> {
     }
 }
 
-/// In TraceQL every span has a status and a kind.
+/// In TraceQL every span has a status and a kind. Its status is the one that was sent.
 fn value_of(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
+    if *field == Field::Record(RecordField::Status)
+        && columns.spans().is_some_and(|spans| spans.sent_status(row) == SpanStatus::Unset)
+    {
+        return Ok(Value::Str("unset".into()));
+    }
     Ok(match (View::stored(columns, row).value(field, guard)?, field) {
         (Cell::Value(value), _) => value,
         (Cell::Duration(nanos), _) => Value::Int(nanos),
-        (Cell::Missing, Field::Record(RecordField::Status)) => Value::Str("unset".into()),
         (Cell::Missing, Field::Record(RecordField::Kind)) => Value::Str("unspecified".into()),
         (Cell::Missing | Cell::Time(_), _) => Value::Empty,
     })
@@ -395,30 +400,30 @@ fn order(left: &Value, right: &Value) -> Option<Ordering> {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Figure {
     pub(super) count: f64,
-    sum: f64,
+    sum: CompensatedSum,
     /// The least and the greatest.
     range: Option<(f64, f64)>,
 }
 
 impl Figure {
     pub(super) fn add(&mut self, number: f64) {
-        self.absorb(Figure { count: 1.0, sum: number, range: Some((number, number)) });
+        self.absorb(Figure { count: 1.0, sum: CompensatedSum::new(number), range: Some((number, number)) });
     }
 
     pub(super) fn absorb(&mut self, other: Figure) {
         let ranges = self.range.into_iter().chain(other.range);
         let range = ranges.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
-        *self = Figure { count: self.count + other.count, sum: self.sum + other.sum, range };
+        *self = Figure { count: self.count + other.count, sum: self.sum.plus(other.sum), range };
     }
 
     /// Without numbers there is only a count.
     pub(super) fn value(self, aggregate: Aggregate) -> Option<f64> {
         match aggregate {
             Aggregate::Count => Some(self.count),
-            Aggregate::Sum => self.range.map(|_| self.sum),
+            Aggregate::Sum => self.range.map(|_| self.sum.total()),
             Aggregate::Min => self.range.map(|(min, _)| min),
             Aggregate::Max => self.range.map(|(_, max)| max),
-            Aggregate::Average => self.range.map(|_| self.sum / self.count),
+            Aggregate::Average => self.range.map(|_| self.sum.total() / self.count),
         }
     }
 }

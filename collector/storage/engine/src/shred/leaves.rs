@@ -83,7 +83,7 @@ fn scalar(value: &str) -> Option<(BodyKind, u64, u8)> {
     }
 }
 
-/// True when JSON gives a quoted value of logfmt the same meaning.
+/// True when a quoted value of logfmt has only the usual escapes, to which JSON gives the same meaning.
 fn reads_as_json(text: &str) -> bool {
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
@@ -146,7 +146,7 @@ fn joined(prefix: &str, key: &str) -> Option<String> {
 /// False when a path names nothing in a JSON or logfmt line. Lists are not opened.
 pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
     if !is_json(line) {
-        return logfmt::find(line, path).is_some();
+        return !logfmt::find(line, path).is_empty();
     }
     let mut is_found = false;
     json::members(line, &mut |key, value| {
