@@ -19,10 +19,15 @@ ${token(endpoints, 'export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«
 
 const host = (url: string) => new URL(url).hostname.replace(/^\[|\]$/g, '');
 const port = (url: string) => new URL(url).port || (url.startsWith('https') ? '443' : '80');
+const path = (url: string) => new URL(url).pathname.replace(/\/$/, '');
 
 /** For clients that know only Basic authentication. The name is ignored. */
 const withPassword = (endpoints: Endpoints) =>
   endpoints.otlp_http.replace('://', `://${token(endpoints, 'outrigger:TOKEN@')}`);
+
+/** Behind a proxy, senders share the address of the web UI, where Elasticsearch's routes have a prefix. */
+const elasticsearch = (endpoints: Endpoints) =>
+  withPassword(endpoints) + (endpoints.otlp_http === endpoints.web ? '/elasticsearch' : '');
 
 export const senders: Sender[] = [
   {
@@ -100,9 +105,9 @@ tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).
     name: 'Elasticsearch',
     collects: true,
     text: (endpoints) => `# The URL for any client that writes with _bulk:
-«${withPassword(endpoints)}»
+«${elasticsearch(endpoints)}»
 
-curl «${withPassword(endpoints)}»/«checkout»/_doc -H 'content-type: application/json' \\
+curl «${elasticsearch(endpoints)}»/«checkout»/_doc -H 'content-type: application/json' \\
   -d '{"log.level": "error", "message": "payment timeout after 30s"}'`,
   },
   {
@@ -135,7 +140,7 @@ clusters:
       match: '*'
       host: «${host(endpoints.otlp_http)}»
       port: «${port(endpoints.otlp_http)}»
-      logs_uri: /v1/logs${endpoints.has_credentials ? '\n      header: Authorization Bearer «TOKEN»' : ''}${endpoints.otlp_http.startsWith('https') ? '\n      tls: on' : ''}`,
+      logs_uri: ${path(endpoints.otlp_http)}/v1/logs${endpoints.has_credentials ? '\n      header: Authorization Bearer «TOKEN»' : ''}${endpoints.otlp_http.startsWith('https') ? '\n      tls: on' : ''}`,
   },
   {
     name: 'Loki',
