@@ -114,6 +114,26 @@ const CONVENTIONAL_KEYS: [&str; 5] = [
     "spring.security.authorization.",
 ];
 
+/// After the name of a secret, these words say something about it.
+const DESCRIBING_WORDS: [&str; 16] = [
+    "consent",
+    "count",
+    "expiration",
+    "expires",
+    "expiry",
+    "length",
+    "limit",
+    "name",
+    "policy",
+    "rate",
+    "size",
+    "status",
+    "total",
+    "ttl",
+    "type",
+    "usage",
+];
+
 /// The longest word that is taken for English. Generated tokens are longer, or have digits or capitals.
 const WORD_BYTES_MAX: usize = 12;
 /// The longest word in the name of a Kubernetes object that is not taken for a key.
@@ -136,7 +156,7 @@ pub(super) fn is_harmless(path: &[u8], value: &[u8], place: Place<'_>) -> bool {
         || is_working_directory(path, value)
         || match place {
             Place::Field => false,
-            Place::Label => path == b"secret" && is_object_name(value),
+            Place::Label => (path == b"secret" && is_object_name(value)) || ends_with_describing_word(path),
             Place::Text { text, pair, start } => {
                 let is_qualifier = text.get(pair.key.end..start) == Some(b":") && is_one_of(value, &QUALIFIERS);
                 is_qualifier || matches!(value, [sign] if sign.is_ascii_punctuation()) || is_reason(text, pair, start)
@@ -152,6 +172,16 @@ pub(super) fn is_conventional_key(path: &[u8]) -> bool {
         let has_length = if key.ends_with('.') { path.len() > key.len() } else { path.len() == key.len() };
         has_length && path.iter().zip(key.bytes()).all(is_same)
     })
+}
+
+/// True for a dotted path such as `llm.token.count.prompt`.
+pub(super) fn has_describing_word(path: &[u8]) -> bool {
+    path.split(|byte| *byte == b'.').skip(1).any(|word| is_one_of(word, &DESCRIBING_WORDS))
+}
+
+/// True for `token.type`. Masking such a label would merge its series.
+fn ends_with_describing_word(path: &[u8]) -> bool {
+    path.rsplit(|byte| *byte == b'.').next().is_some_and(|word| is_one_of(word, &DESCRIBING_WORDS))
 }
 
 fn is_one_of(word: &[u8], words: &[&str]) -> bool {

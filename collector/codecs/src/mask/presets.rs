@@ -121,6 +121,10 @@ const PASSWORD_PATTERNS: &[ReadyPattern] = &[
     (r#"(?-u)(?:^AUTH|"(?i:auth)") (?<secret>"[^\r\n]*"|\S+(?: \S+)?$)"#, always),
     (r"(?-u)jdbc:oracle:\w+:[^\s/@:]+/(?<secret>[^\s@]+)@", always),
     (r"(?is-u)\b(?:password|identified (?:with \w+ )?by) +[en]?'(?<secret>(?:[^'\\]|''|\\.)+)", always),
+    // Oracle's passwords are names, and PostgreSQL's may be in dollar quotes.
+    (r#"(?i-u)\b(?:create|alter) +(?:user|role) +\S+ +identified +by +(?<secret>[^\s'";]+)"#, always),
+    (r#"(?i-u)\b(?:create|alter) +(?:user|role) +\S+ +identified +by +"(?<secret>[^"]+)"#, always),
+    (r"(?is-u)\bpassword +\$\w*\$(?<secret>.+?)(?:\$\w*\$|\z)", always),
     (r#"(?-u)curl (?:[^\n]*? )??(?:-u ?|--user[ =])[^\s:]+:(?<secret>[^\s"']+)"#, always),
     (r#"(?-u)(?:mysql|mariadb)[a-z-]* (?:[^\n]*? )??-p(?<secret>'[^']*'|"[^"]*"|[^\s"]+)"#, always),
 ];

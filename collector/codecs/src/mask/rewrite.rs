@@ -1,7 +1,7 @@
 //! Copies a request field by field, as [`forms`](super::forms) describes it, and masks each text on the way.
 
 use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm, SPAN_EVENT};
-use super::harmless::Place;
+use super::harmless::{Place, has_describing_word};
 use super::pairs::{holds_name, holds_value, key_of_item};
 use super::rule::MaskRule;
 use super::secrets::{report_marked, report_text};
@@ -234,7 +234,13 @@ impl<'a> Rewriter<'a, '_, '_> {
             // The name is copied for each attribute, so only its end is.
             Some(name) => [tail(name, name.len().saturating_sub(MASK_PATH_BYTES_MAX)), b".", key].concat().into(),
             None if self.form == RequestForm::Loki && key.len() <= MASK_TEXT_BYTES_MAX && key.contains(&b'_') => {
-                key.iter().map(|byte| if *byte == b'_' { b'.' } else { *byte }).collect()
+                let dotted: Vec<u8> = key.iter().map(|byte| if *byte == b'_' { b'.' } else { *byte }).collect();
+                // `pass_rate` is more likely one name than the child of a password.
+                if has_describing_word(&dotted) && !self.searcher.has_own_field(&dotted) {
+                    key.into()
+                } else {
+                    dotted.into()
+                }
             }
             None => key.into(),
         }

@@ -119,10 +119,15 @@ impl MaskRule {
 
     /// Tells whether the rule masks this value of the key that `path` ends with.
     pub(super) fn masks_field(&self, path: &[u8], value: &[u8], place: Place<'_>) -> bool {
-        let own_keys = self.own_keys.as_ref();
         self.has_key_or_parent(path)
             && !self.excepts_value(value)
-            && (self.is_field(own_keys, path) || self.has_parent(own_keys, path) || !is_harmless(path, value, place))
+            && (self.has_own_field(path) || !is_harmless(path, value, place))
+    }
+
+    /// Tells whether `path` ends with a field that the operator named, or leads through one.
+    pub(super) fn has_own_field(&self, path: &[u8]) -> bool {
+        let own_keys = self.own_keys.as_ref();
+        self.is_field(own_keys, path) || self.has_parent(own_keys, path)
     }
 
     fn is_field(&self, keys: Option<&Regex>, path: &[u8]) -> bool {

@@ -506,3 +506,34 @@ mod suite_proofs {
         }
     }
 }
+
+#[test]
+fn a_dotted_field_is_found_in_any_printed_object() {
+    let rule = MaskRule::new(&[], &["user.email"], &[]).unwrap();
+    for text in [
+        r#"got {"user": {"id": 7, "tags": {"a": "}"}, "email": "«S»"}, "email": "kept"}"#,
+        r#"got {"user": [{"email": "«S»"}, {"email": "«S»"}], "shop": {"email": "kept"}}"#,
+        r#"body="{\"user\": {\"email\": \"«S»\"}}" email=kept"#,
+        "got { user: { email: '«S»' }, email: 'kept' }",
+        "Order(user=User(id=7, email=«S»), email=kept)",
+        r#"cut off: {"user": {"email": "«S»"#,
+        "<order><user><id>7</id><email>«S»</email></user><email>kept</email></order>",
+    ] {
+        check_with(&rule, text);
+    }
+}
+
+#[test]
+fn a_password_of_sql_needs_no_single_quotes() {
+    check(&[
+        "CREATE USER kim IDENTIFIED BY «open#1» DEFAULT TABLESPACE shop",
+        r#"alter user kim identified by "«open 1»";"#,
+        "ALTER ROLE kim PASSWORD $$«open 1»$$ VALID UNTIL 'infinity'",
+        "the user is identified by name",
+    ]);
+}
+
+#[test]
+fn a_value_without_quotes_ends_before_the_next_member() {
+    check(&["got {'token': «7»,'password': '«S»','user': 'kim'}", "got {a: {token: «{b: 7}»},password: «S»}"]);
+}

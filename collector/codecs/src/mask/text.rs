@@ -23,6 +23,9 @@ const SECRET: u8 = 1;
 /// The mark of a secret whose marker needs quotes. The levels of escapes around it are added.
 const QUOTED: u8 = 2;
 
+/// In free text, the keys of this many objects or elements around a value are part of its path.
+const PARENTS_MAX: usize = 16;
+
 /// Makes the tag of a secret.
 pub(super) type Tagger<'a> = &'a dyn Fn(&[u8]) -> u64;
 
@@ -119,6 +122,11 @@ impl<'a> Searcher<'a> {
         rule
     }
 
+    /// Whether an operator's own field, and not only a preset's, is in this path.
+    pub(super) fn has_own_field(&self, path: &[u8]) -> bool {
+        self.rules.iter().any(|rule| rule.has_own_field(path))
+    }
+
     /// The first rule for which an integer is a secret.
     pub(super) fn rule_of_integer(&self, integer: u64) -> Option<usize> {
         if (integer.checked_ilog10()? as usize) < DIGITS_MIN - 1 {
@@ -173,8 +181,14 @@ impl<'a> Searcher<'a> {
     fn search_pairs(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
         // The rule that the previous pair matches, if that is `name=…`.
         let (mut from, mut named) = (0, None);
+        let outside = self.path.len();
+        // The objects around the pair: where each ends, and the length of the path without its key.
+        let mut objects: Vec<(usize, usize)> = Vec::new();
         while let Some(pair) = next_pair(text, from) {
             from = pair.separator + 1;
+            while let Some((_, path_bytes)) = objects.pop_if(|(end, _)| *end <= pair.separator) {
+                self.path.truncate(path_bytes);
+            }
             let key = text.get(pair.key.clone()).unwrap_or_default();
             let parent = self.path.len();
             let rule = if pair.is_of_data(text) { self.enter(key) } else { self.enter_word(key) };
@@ -184,7 +198,11 @@ impl<'a> Searcher<'a> {
                 // A value that is left is read again for each pair within it.
                 if self.may_reread(value) { self.rule_of_value(rule, value, place) } else { Some(rule) }
             });
-            self.path.truncate(parent);
+            let may_be_parent = by_key.is_none() && objects.len() < PARENTS_MAX;
+            match may_be_parent.then(|| pair.object_end(text)).flatten() {
+                Some(end) => objects.push((end, parent)),
+                None => self.path.truncate(parent),
+            }
             if let Some(rule) = by_key.or(named.take().filter(|_| holds_value(key))) {
                 from = from.max(self.set_pair_value(rule, marks, pair.value(text), level));
             } else if holds_name(key) {
@@ -196,6 +214,7 @@ impl<'a> Searcher<'a> {
                 }
             }
         }
+        self.path.truncate(outside);
     }
 
     fn search_tuples(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
@@ -210,11 +229,22 @@ impl<'a> Searcher<'a> {
 
     fn search_elements(&mut self, text: &[u8], marks: &mut [u8]) {
         let mut from = 0;
+        let outside = self.path.len();
+        // For each open element, the length of the path without its name.
+        let mut parents: Vec<usize> = Vec::new();
         while let Some(element) = next_element(text, from) {
+            let closed =
+                memchr::memmem::find_iter(text.get(from..element.name.start).unwrap_or_default(), b"</").count();
+            // Tags that are never closed, such as `<br>`, would fill the list.
+            let open = if parents.len() < PARENTS_MAX { parents.len().saturating_sub(closed) } else { 0 };
+            self.path.truncate(parents.get(open).copied().unwrap_or(self.path.len()));
+            parents.truncate(open);
+            parents.push(self.path.len());
+
             from = element.content;
             let name = text.get(element.name).unwrap_or_default();
             let local_name = name.rsplit(|byte| *byte == b':').next().unwrap_or_default();
-            let Some(rule) = self.rule_of_key(local_name) else { continue };
+            let Some(rule) = self.enter_word(local_name) else { continue };
             let rest = tail(text, from);
             let closes = |at: &usize| tail(rest, at + 2).starts_with(name);
             let length = match memchr::memmem::find_iter(rest, b"</").find(closes) {
@@ -226,6 +256,7 @@ impl<'a> Searcher<'a> {
             self.set(rule, marks, from..from + length, SECRET);
             from += length;
         }
+        self.path.truncate(outside);
     }
 
     /// Pays for a search that may have read all of `rest`. False when the text has used up its allowance.

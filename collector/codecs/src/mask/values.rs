@@ -57,6 +57,15 @@ impl Pair {
         PairValue { range: start..end, needs_quotes: is_json }
     }
 
+    /// The end of its value, if that is an object or a list as in `{…}`, `[…]` or `User(…)`.
+    pub(super) fn object_end(&self, text: &[u8]) -> Option<usize> {
+        let start = run_end(text, self.separator + 1, |byte| byte.is_ascii_whitespace() || byte == b'>');
+        let open = run_end(text, start, is_key_byte);
+        let open = open + usize::from(tail(text, open).starts_with(b" {"));
+        let brackets = [*b"{}", *b"[]", *b"()"].into_iter().find(|[first, _]| text.get(open) == Some(first))?;
+        Some(bracket_end(text, open, brackets))
+    }
+
     /// The content of the string at `start`, which may have a prefix as in `u'a'` or `string(1) "a"`.
     fn quoted(&self, text: &[u8], start: usize) -> Option<Range<usize>> {
         let open = match tail(text, start).strip_prefix(b"string(") {
@@ -126,7 +135,7 @@ impl Pair {
                 b' ' if has_pairs => !head(text, end).ends_with(b";"),
                 b' ' => !self.is_scheme(text, start..end),
                 b'&' => is_in_query || begins_pair(text, end + 1),
-                b',' => begins_pair(text, end + 1),
+                b',' => begins_pair(text, end + 1) || begins_member(text, end + 1),
                 b';' => !has_pairs && begins_pair(text, end + 1),
                 b'"' => matches!(text.get(end + 1), Some(b',' | b'}' | b']')),
                 _ => byte.is_ascii_whitespace(),
@@ -215,4 +224,16 @@ fn bracket_end(text: &[u8], start: usize, [open, close]: [u8; 2]) -> usize {
         at += 1;
     }
     text.len()
+}
+
+/// True when the next member of a printed object begins here: `'key':`, or `key: ` with its space.
+fn begins_member(text: &[u8], start: usize) -> bool {
+    let is_quoted = text.get(start).copied().is_some_and(is_quote);
+    let key = start + usize::from(is_quoted);
+    let end = run_end(text, key, is_key_byte);
+    match tail(text, end) {
+        [quote, b':', ..] if is_quoted => end > key && is_quote(*quote),
+        [b':', b' ', ..] => end > key,
+        _ => false,
+    }
 }

@@ -149,6 +149,13 @@ fn requests(leaves: &[Leaf], depth: usize) -> Vec<(&'static str, RequestForm, Ve
         ("map as body", LOGS, otlp_body(&mixed)),
         ("JSON body", LOGS, otlp_body(&json!(mixed.to_string()))),
         ("JSON after a prefix", LOGS, otlp_body(&json!(format!("INFO paid {}", document(leaves, 0, "."))))),
+        ("nested JSON after a prefix", LOGS, otlp_body(&json!(format!("INFO paid {mixed}")))),
+        ("JSON in a message", LOGS, otlp_body(&json!(json!({ "msg": format!("got {mixed}") }).to_string()))),
+        (
+            "a dictionary of Python",
+            LOGS,
+            otlp_body(&json!(format!("got {mixed}").replace('"', "'").replace(':', ": "))),
+        ),
         ("logfmt body", LOGS, otlp_body(&json!(logfmt))),
         ("_bulk", LOGS, bulk(&mixed)),
         ("_bulk of a shipper", LOGS, bulk(&enveloped)),
@@ -178,5 +185,16 @@ proptest! {
             let kept: Vec<&str> = leaves.iter().map(|leaf| &*leaf.value).filter(|value| masked.contains(value)).collect();
             prop_assert_eq!(&kept, &wanted, "{}: {:?}", way, masked);
         }
+    }
+}
+
+#[test]
+fn a_label_of_loki_that_describes_a_secret_is_kept_unless_the_operator_named_it() {
+    let kept = ["pass_rate", "cookie_consent", "secret_name", "auth_token_expires_at", "llm_token_count_prompt"];
+    for key in kept.into_iter().chain(["address_name", "credentials_street", "token_count_password"]) {
+        let request = loki_push(&json!({ "app": "shop" }), &json!({ key: "v1x" }));
+        let job = MaskJob { form: RequestForm::Loki, rules: &[&RULE], left_out: &[], bytes_max: 1 << 16, tagger: None };
+        let masked = mask_request(&request, &job).unwrap().message;
+        assert_eq!(String::from_utf8_lossy(&masked).contains("v1x"), kept.contains(&key), "{key}");
     }
 }

@@ -168,6 +168,10 @@ fn unquoted_value(text: &str, ctx: Context<'_>) -> Option<(Token, usize)> {
     Some(match text.as_bytes() {
         // Each savepoint has a new name.
         _ if !word.is_empty() && ctx.follows("SAVEPOINT") => (Token::Placeholder, word.len()),
+        // Oracle writes a password like a name.
+        _ if !word.is_empty() && ctx.follows("IDENTIFIED BY") => {
+            (Token::Literal, text.find([' ', '\t', '\r', '\n', ';', '\'', '"']).unwrap_or(text.len()))
+        }
         _ if starts_with_uuid(text) => (Token::Literal, UUID_LENGTH),
         [b'0'..=b'9', ..] => (Token::Literal, number_length(text)),
         [b'-' | b'+' | b'.', b'0'..=b'9', ..] if is_operand => (Token::Literal, 1 + number_length(&text[1..])),
@@ -194,7 +198,7 @@ fn is_name(after: &str, ctx: Context<'_>) -> bool {
         return next.starts_with(':');
     }
     if ctx.dialect == Dialect::Standard {
-        return !ctx.follows("SAVEPOINT");
+        return !ctx.follows("SAVEPOINT") && !ctx.follows("IDENTIFIED BY");
     }
     let is_key = ctx.before.ends_with(['{', ',']) && next.starts_with(':') && !next.starts_with("::");
     // A value may follow FROM in `TRIM(… FROM "a")` and in `IS DISTINCT FROM "a"`.

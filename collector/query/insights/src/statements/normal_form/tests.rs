@@ -189,3 +189,9 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_password_without_single_quotes_is_a_value() {
+    check("CREATE USER kim IDENTIFIED BY open#one QUOTA 1M", "CREATE USER kim IDENTIFIED BY ? QUOTA ?");
+    check(r#"ALTER USER kim IDENTIFIED BY "open 1";"#, "ALTER USER kim IDENTIFIED BY ?");
+}
