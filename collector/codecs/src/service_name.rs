@@ -27,6 +27,9 @@ const GENERAL_NAMES: [&str; 12] = [
 const GENERAL_FOLDERS: [&str; 6] = ["log", "logs", "var", "tmp", "root", ""];
 /// Last words that name one of a service's files, as in `shop.error.log`.
 const FILE_KINDS: [&str; 7] = ["access", "error", "stdout", "stderr", "debug", "info", "warn"];
+/// What log4j's daily files and glog's files have after `.log`, besides numbers.
+const ROTATION_WORDS: [&str; 11] =
+    ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "INFO", "WARNING", "ERROR", "FATAL"];
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
 
 /// `shop` for `shop.log`, `shop-2026-12-29.log.gz` and `shop/error.log.1`. An empty path is a pipe's.
@@ -58,7 +61,7 @@ pub(crate) fn from_index(index: &str) -> &str {
 }
 
 fn without_extensions(file: &str) -> &str {
-    let mut name = without_date(file);
+    let mut name = without_date(without_rotation(file));
     while let Some((before, last)) = name.rsplit_once('.') {
         // In `10.0.0.7` and `shop-1.2` the last number is no counter.
         let is_counter = last.len() <= 3 && is_number(last) && !before.ends_with(|end: char| end.is_ascii_digit());
@@ -71,6 +74,19 @@ fn without_extensions(file: &str) -> &str {
     name
 }
 
+/// Cuts a name after `.log` if a time or a counter follows, in whatever form.
+fn without_rotation(file: &str) -> &str {
+    for (start, extension) in file.match_indices(".log") {
+        let (name, rest) = file.split_at(start + extension.len());
+        let suffix = rest.strip_prefix(SEPARATORS).unwrap_or("");
+        let word = suffix.split(SEPARATORS).next().unwrap_or("");
+        if is_number(word) || ROTATION_WORDS.contains(&word) {
+            return name;
+        }
+    }
+    file
+}
+
 fn is_extension(word: &str) -> bool {
     EXTENSIONS.contains(&word)
 }
@@ -81,11 +97,29 @@ fn without_date(name: &str) -> &str {
         let (before, date) = name.split_at(start);
         let begins_a_word = before.is_empty() || before.ends_with(SEPARATORS);
         let is_suffix = date.split(['-', '_', '.', 'T']).all(|word| is_number(word) || is_extension(word));
-        if begins_a_word && is_suffix && starts_with_date(date) {
-            return before.trim_end_matches(SEPARATORS);
+        if !begins_a_word || !is_suffix {
+            continue;
+        }
+        let before = before.trim_end_matches(SEPARATORS);
+        if starts_with_date(date) {
+            return before;
+        }
+        let is_year = date.split(SEPARATORS).next().is_some_and(|year| year.len() == 4);
+        if is_year && let Some(stem) = without_day_and_month(before) {
+            return stem;
         }
     }
     name
+}
+
+/// `shop` for `shop-12-31` and `shop-31-12`.
+fn without_day_and_month(text: &str) -> Option<&str> {
+    let mut words = text.rsplitn(3, SEPARATORS);
+    let mut number = || words.next().filter(|word| word.len() == 2)?.parse::<u8>().ok();
+    let second = number()?;
+    let first = number()?;
+    let is_date = matches!((first, second), (1..=12, 1..=31) | (1..=31, 1..=12));
+    is_date.then(|| words.next().unwrap_or(""))
 }
 
 /// True for `20261229`, `2026-12-29`, and the month or week in `2026.12`.

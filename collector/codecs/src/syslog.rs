@@ -240,7 +240,10 @@ impl<'t> Message<'t> {
             let is_certain = has_host && tag.ends_with(':') && !written.ends_with('Z') && has_sign;
             return Some(Message { host, program, process, text, is_certain, ..message });
         }
-        if !is_host_name(host) {
+        // A level or a kind of event begins the text, so the word before it is the host.
+        let begins_text = tag.ends_with(':') && (tag.starts_with('%') || level::of_text(name).is_some());
+        let has_plain_host = has_host && begins_text && !name.starts_with(char::is_lowercase);
+        if !is_host_name(host) && !has_plain_host {
             return Some(message);
         }
         // Relaying a message of RFC 5424, rsyslog writes the tag without a colon.

@@ -289,6 +289,12 @@ fn the_message_does_not_change_the_time_before_it() {
         ("25/03/2026, 7:00:00 pm paid", "2026-03-25T10:00:00Z"),
         ("Sun Mar 01 2026 11:00:00 GMT+0100 (Central European Standard Time) paid", "2026-03-01T10:00:00Z"),
         ("2026-03-01 19:00:00 UTC+9: paid", "2026-03-01T10:00:00Z"),
+        ("2026-03-01 10:00:00 UTC-4821 LOG:  ready", "2026-03-01T10:00:00Z"),
+        ("2026-03-01 10:00:00 UTC-1030 LOG:  ready", "2026-03-01T10:00:00Z"),
+        ("2026-03-01 17:00:00 WIB [7] LOG:  ready", "2026-03-01T10:00:00Z"),
+        ("order_service 2026-03-01 19:00:00 INFO paid", "2026-03-01T10:00:00Z"),
+        ("order_db | 2026-03-01 19:00:00 ready", "2026-03-01T10:00:00Z"),
+        ("정보 2026-03-01 19:00:00 결제 완료", "2026-03-01T10:00:00Z"),
     ] {
         let records = read("/a.log", &format!("{line}\n"), 100);
         assert!(records.concat().starts_with(&format!("{want} ")), "{line}: {records:?}");
@@ -311,4 +317,14 @@ fn an_applications_line_is_not_taken_for_syslog() {
         let records = read("/var/log/shop.log", &format!("{line}\n"), 7);
         assert!(records.concat().ends_with(&format!("{{shop}} {line}")), "{records:?}");
     }
+}
+
+#[test]
+fn the_month_comes_first_unless_that_date_is_still_to_come() {
+    let day_of = |line: &str, today: &str| {
+        let now = Timestamp::parse_rfc3339(&format!("{today}T12:00:00Z")).unwrap();
+        crate::log_line::header_time::find(line, now).unwrap().shown.to_string()
+    };
+    assert_eq!(day_of("11/12/2026 10:00:00 AM paid", "2026-12-11"), "2026-11-12T10:00:00Z");
+    assert_eq!(day_of("03/01/2026 10:00:00 am paid", "2026-01-03"), "2026-01-03T10:00:00Z");
 }

@@ -18,7 +18,7 @@ use std::time::Duration;
 const AHEAD_MAX: Duration = Duration::from_secs(2 * 86_400);
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 /// The abbreviations that only one zone has, with their hours east of UTC. `CST`, `IST` and `BST` have several.
-const ABBREVIATIONS: [(&[&str], i32); 13] = [
+const ABBREVIATIONS: [(&[&str], i32); 15] = [
     // The Philippines use it too, but far less often.
     (&["PST"], -8),
     (&["PDT", "MST"], -7),
@@ -28,12 +28,16 @@ const ABBREVIATIONS: [(&[&str], i32); 13] = [
     (&["CET", "WEST"], 1),
     (&["CEST", "EET"], 2),
     (&["EEST", "MSK"], 3),
-    (&["HKT", "AWST"], 8),
+    (&["WIB", "ICT"], 7),
+    (&["HKT", "AWST", "SGT", "WITA"], 8),
     (&["KST", "JST"], 9),
     (&["AEST"], 10),
     (&["AEDT"], 11),
     (&["NZST"], 12),
+    (&["NZDT"], 13),
 ];
+/// The levels of `java.util.logging` and Tomcat in Korean.
+const KOREAN_LEVELS: [&str; 4] = ["정보", "경고", "심각", "오류"];
 /// The client, the identity and the user of an access log, after the name of a virtual host.
 const WORDS_BEFORE_MAX: usize = 4;
 
@@ -92,7 +96,7 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     let (zone, mut rest) = zone_in(rest).map_or((None, rest), |(zone, rest)| (Some(zone), rest));
 
     let (start, year, month, day) = date_in(date_end.strip_suffix('T').unwrap_or(date_end), half.is_some(), now)?;
-    is_header(line.get(..start)?).then_some(())?;
+    is_header(line.get(..start)?, rest).then_some(())?;
     // Apache and `date` write the year last, after a weekday.
     let has_weekday = WEEKDAYS.iter().any(|name| line.get(..start).is_some_and(|text| text.trim_end().ends_with(name)));
     let last_year = rest.strip_prefix(' ').map(leading_digits).filter(|digits| has_weekday && digits.len() == 4);
@@ -128,11 +132,11 @@ fn half_of_day(text: &str) -> Option<(&str, u32)> {
     }
 }
 
-/// The month and the day in `03/01/2026`. The month comes first, unless only the other order gives a date, or gives today's.
+/// The month and the day in `03/01/2026`. The month comes first, unless that gives no date, or a future one in place of today's.
 fn month_and_day(year: i32, first: u32, second: u32, now: Timestamp) -> (u32, u32) {
     let today = DateTime::from_timestamp_nanos(now.0).date_naive();
-    let is_today =
-        NaiveDate::from_ymd_opt(year, second, first).is_some_and(|date| (date - today).num_days().abs() <= 1);
+    let days_ahead = |month, day| NaiveDate::from_ymd_opt(year, month, day).map(|date| (date - today).num_days());
+    let is_today = matches!((days_ahead(first, second), days_ahead(second, first)), (Some(2..), Some(-1..=1)));
     if first > 12 || is_today { (second, first) } else { (first, second) }
 }
 
@@ -174,7 +178,12 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
         let Some(digits) = rest.strip_prefix(['+', '-']) else { return Some((Zone::Utc, rest)) };
         let after = digits.trim_start_matches(|next: char| next.is_ascii_digit() || next == ':');
         let offset = rest.get(..rest.len() - after.len())?.trim_end_matches(':');
-        return Some((Zone::parse(offset)?, rest.get(offset.len()..)?));
+        // PostgreSQL's prefix `%t-%p` has a process id here.
+        let is_process_id = text.starts_with(" UTC-") && offset.len() > 3 && !offset.contains(':');
+        return match Zone::parse(offset) {
+            Some(zone) if !is_process_id => Some((zone, rest.get(offset.len()..)?)),
+            Some(_) | None => Some((Zone::Utc, rest)),
+        };
     }
     let text = text.strip_prefix(' ').unwrap_or(text);
     let name = text.split([' ', ']', ':']).next().unwrap_or("");
@@ -197,15 +206,22 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
     Some((Zone::parse(offset)?, rest))
 }
 
-/// True for a text that may stand before the time of a line.
-fn is_header(before: &str) -> bool {
+/// True for a text that may stand before the time of a line, which `after` follows.
+fn is_header(before: &str, after: &str) -> bool {
+    // `order_db` names a container or a program, unlike `created_at`, if a bar or the line's level follows.
+    let names_the_writer = || {
+        let next = after.split_ascii_whitespace().next().unwrap_or("");
+        before.contains('|') || level::of_text(next.trim_matches(['[', ']', ':'])).is_some()
+    };
     let is_prose = |word: &str| {
         let name = word.trim_end_matches([':', ',']);
         // Korean has no case.
         name.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '_' | '\''))
             && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
             && !WEEKDAYS.contains(&name)
+            && !KOREAN_LEVELS.contains(&name)
             && level::of_text(name).is_none()
+            && !(name.contains('_') && names_the_writer())
     };
     let mut words = before.trim_end_matches('[').split_ascii_whitespace();
     !before.starts_with([' ', '\t'])

@@ -16,6 +16,13 @@ fn the_rotated_files_of_a_service_have_its_name() {
         "shop.2026-12-29.0.log",
         "shop-2026-12-29_100000.log",
         "shop_2026122910.txt",
+        "shop-12-31-2026-1.log",
+        "shop.31-12-2026.log",
+        "shop/access.log-1798700000",
+        "shop/access.log.1-2026123110.backup",
+        "shop.log.Thu",
+        "shop.log.2026-12-31T10:00:00",
+        "shop.log.INFO.20261231-100000.1234",
         "shop.error.log",
         "shop/error.log.1",
         "shop/logs/app-20261229.json",
@@ -27,7 +34,17 @@ fn the_rotated_files_of_a_service_have_its_name() {
 
 #[test]
 fn what_may_tell_two_files_apart_stays() {
-    for name in ["com.acme.orders", "worker-10001234", "shop-1", "app2", "s3", "10.0.0.7", "node-20481399", "api.v2"] {
+    for name in [
+        "com.acme.orders",
+        "worker-10001234",
+        "shop-1",
+        "app2",
+        "s3",
+        "10.0.0.7",
+        "node-20481399",
+        "api.v2",
+        "acme.log.reader",
+    ] {
         for suffix in [".log", ".log.1", "-2026-12-29.log", ".log-20261229.gz"] {
             assert_eq!(from_path(&format!("/var/log/{name}{suffix}")), name, "{suffix}");
         }

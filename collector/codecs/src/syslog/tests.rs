@@ -40,6 +40,8 @@ fn a_word_that_may_begin_the_text_stays_in_the_text() {
     for (header, want) in [
         ("payment failed for order 7", "{syslog 10.0.0.9} payment failed for order 7"),
         ("web-1 Connection refused by peer", "{syslog web-1} Connection refused by peer"),
+        ("nas ERROR: no disk", "{syslog nas} ERROR: no disk"),
+        ("firewall %ASA-6-302013: built", "{syslog firewall} %ASA-6-302013: built"),
         ("web-1 ERROR: no card", "{syslog web-1} ERROR: no card"),
         (r#"web-1 {"order": 7}"#, r#"{syslog web-1} {"order": 7}"#),
         ("core-1 %%01IFNET/4/LINK_STATE(l)[3]: down", "{syslog core-1} %%01IFNET/4/LINK_STATE(l)[3]: down"),

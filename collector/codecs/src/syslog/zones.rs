@@ -137,13 +137,24 @@ impl Sender {
             self.late_at = Some(now);
         }
         for ShownTime { shown, .. } in burst {
-            let Some(offset) = current_offset(*shown, now) else { continue };
+            let Some(offset) = current_offset(*shown, now) else {
+                self.forget_impossible_zones(*shown, usual, now);
+                continue;
+            };
             if self.offsets[0] == Some(offset) {
                 continue;
             }
             if self.is_likely(offset, usual, now) || self.is_steady(shown.0 - now.0, now) {
                 self.offsets = [Some(offset), self.offsets[0]];
             }
+        }
+    }
+
+    /// The first message of a backlog can look current in a zone to the west. The later ones are then in that zone's future.
+    fn forget_impossible_zones(&mut self, shown: Timestamp, usual: Offset, now: Timestamp) {
+        let is_past = |offset: Offset| shown.0.saturating_sub(offset) <= now.saturating_add(SYSLOG_SKEW_MAX).0;
+        if is_past(usual) && !self.offsets.into_iter().flatten().any(is_past) {
+            self.offsets = [None; 2];
         }
     }
 

@@ -97,3 +97,14 @@ fn the_senders_that_are_remembered_are_limited() {
     let senders = zones.senders.lock().unwrap();
     assert!(senders.len() <= SYSLOG_SENDERS_MAX && !senders.contains_key(&0));
 }
+
+#[test]
+fn a_backlog_that_begins_like_a_far_zone_is_not_put_into_the_future() {
+    for hours in 3..9 {
+        let link = Link::new(0, 0);
+        link.deliver(&[START - hours * HOUR], START);
+        let rest: Vec<i64> = (START - hours * HOUR + 600..=START).step_by(600).collect();
+        assert_eq!(link.deliver(&rest, START), rest);
+        assert_eq!(link.deliver(&[START + 1], START + 1), [START + 1]);
+    }
+}
