@@ -66,6 +66,9 @@ async fn whatever_tells_resources_apart_keeps_their_series_apart_in_any_order() 
         "service.name=cart k8s.pod.name=cart-0 k8s.namespace.name=n#".to_owned(),
         "service.name=cart telemetry.sdk.name=o service.instance.id=db-0 k8s.pod.name=db-0 k8s.namespace.name=n#"
             .to_owned(),
+        "service.name=cart telemetry.sdk.name=o service.instance.id=worker-1 host.name=h#".to_owned(),
+        "service.name=cart telemetry.sdk.name=o service.instance.id=0 k8s.namespace.name=n#".to_owned(),
+        "service.name=cart os.type=linux instance=#".to_owned(),
         "service.namespace=n#".to_owned(),
         "process.executable.name=nginx process.pid=#".to_owned(),
         "gpu.name=T4 gpu.uuid=#".to_owned(),
@@ -120,7 +123,7 @@ async fn a_label_of_the_point_or_the_scope_merges_no_resources() {
 #[tokio::test(flavor = "multi_thread")]
 async fn restarts_and_upgrades_make_no_new_series_and_no_advice() {
     let collector = Harness::start();
-    let sdk = "service.name=cart service.instance.id=cart-1 telemetry.sdk.version=1.# service.version=# os.version=# \
+    let sdk = "service.name=cart service.instance.id=shop.p.app telemetry.sdk.version=1.# service.version=# os.version=# \
         process.pid=# process.creation.time=# container.id=# host.name=h k8s.pod.name=p k8s.pod.uid=# \
         k8s.namespace.name=shop k8s.node.name=n k8s.deployment.name=cart cloud.provider=aws acme.startTime=#";
     let container = "k8s.pod.name=p k8s.container.name=app k8s.pod.uid=# container.id=# container.image.tag=# \
@@ -132,8 +135,8 @@ async fn restarts_and_upgrades_make_no_new_series_and_no_advice() {
         send(&collector, request.into()).await;
     }
     let found = ask(&collector, "requests").await;
-    assert_eq!(found[0]["metric"], json!({ "__name__": "requests", "instance": "cart-1", "job": "cart" }));
-    assert_eq!(results(&collector, "requests or restarts", &["instance"]).await, ["cart-1 3", "p 3"]);
+    assert_eq!(found[0]["metric"], json!({ "__name__": "requests", "instance": "shop.p.app", "job": "cart" }));
+    assert_eq!(results(&collector, "requests or restarts", &["instance"]).await, ["p 3", "shop.p.app 3"]);
     assert_eq!(advice(&collector).await, [Value::Null; 0]);
 }
 
@@ -201,5 +204,16 @@ async fn resources_that_still_write_one_series_are_named_with_the_attribute_that
             "cart: resources write the same series although they differ in the attributes in braces: depth{container_id}"
         );
         assert!(found[0]["remedy"].as_str().unwrap().contains("collector.metrics.resource_labels"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resources_that_differ_in_a_name_of_prometheus_have_a_target_info_each() {
+    for differing in ["service.name=cart instance", "service.name=cart job", "service.namespace"] {
+        let collector = Harness::start();
+        let resource = |number: usize| gauge(&format!("os.type=linux {differing}=v{number}"), "carts", 1, now_ms());
+        send(&collector, vec![resource(1), resource(2)]).await;
+        record_target_info(&collector);
+        assert_eq!(results(&collector, "target_info", &["os_type"]).await, ["linux 1", "linux 1"], "{differing}");
     }
 }

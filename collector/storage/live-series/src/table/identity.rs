@@ -10,6 +10,8 @@ use crate::labels::{Labels, value_text};
 use crate::limits::{IDENTIFYING_LABELS_MAX, LABEL_BYTES_MAX};
 use crate::names::label_name;
 use model::{Stream, is_placeholder_service};
+use std::cell::OnceCell;
+use std::collections::HashSet;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Stands for the identifying attributes that do not fit into labels.
@@ -145,6 +147,8 @@ struct Target<'a> {
     is_service: bool,
     /// No other process has this instance id, wherever it runs.
     has_unique_id: bool,
+    /// The keys of the attributes that have a value. A resource may have any number.
+    keys: OnceCell<HashSet<&'a str>>,
 }
 
 impl Identity {
@@ -170,7 +174,7 @@ impl Identity {
         for (key, value) in self.chosen.iter().chain(&self.identifying) {
             labels.add(key, value.to_string());
         }
-        labels.into_text()
+        labels.beside_source().into_text()
     }
 }
 
@@ -189,16 +193,17 @@ impl<'a> Target<'a> {
         // An agent on a node sends the node's name as the host of all its pods.
         let host = text_of(stream, "k8s.pod.name").or_else(|| text_of(stream, "host.name"));
         let id = text_of(stream, "service.instance.id");
-        // Receivers use an address such as `localhost:5432` as the id, and a pod's name repeats in other namespaces.
+        // An id such as `worker-1` or `localhost:5432` repeats on other hosts, and a pod's name in other namespaces.
         let is_of_sdk = stream.resource.iter().any(|(key, _)| key.starts_with("telemetry.sdk."));
-        let has_unique_id = sent.is_some() && id != host && id.as_ref().is_some_and(|id| is_of_sdk || is_uuid(id));
+        let is_unique = |id: &str| is_uuid(id) || (is_of_sdk && host.as_ref().is_some_and(|host| id.contains(host)));
+        let has_unique_id = sent.is_some() && id != host && id.as_deref().is_some_and(is_unique);
         // Two processes without an id of their own are told apart by where they run.
         let instance = match (id, host, text_of(stream, "process.pid")) {
             (Some(id), _, _) => Some(id),
             (None, Some(host), Some(process)) => Some(format!("{host}:{process}")),
             (None, host, _) => host,
         };
-        Target { stream, job, instance, is_service: sent.is_some(), has_unique_id }
+        Target { stream, job, instance, is_service: sent.is_some(), has_unique_id, keys: OnceCell::new() }
     }
 
     fn labels(&self) -> Box<str> {
@@ -266,7 +271,11 @@ impl<'a> Target<'a> {
     }
 
     fn has(&self, key: &str) -> bool {
-        text_of(self.stream, key).is_some()
+        let keys = self.keys.get_or_init(|| {
+            let present = self.stream.resource.iter().filter(|(_, value)| !value_text(value).is_empty());
+            present.map(|(key, _)| &**key).collect()
+        });
+        keys.contains(key)
     }
 }
 

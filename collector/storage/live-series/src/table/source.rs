@@ -136,10 +136,11 @@ impl Source {
         }
     }
 
-    /// The labels of all current variants. Where they disagree, the one that began later wins.
+    /// The labels of its identity and of all current variants. Where they disagree, the one that began later wins.
     fn joined_info(&self) -> Box<str> {
         let current = self.variants.iter().filter(|variant| variant.is_current);
-        let labels: BTreeMap<&str, &str> = current.flat_map(|variant| pairs(&variant.info)).collect();
+        let mut labels: BTreeMap<&str, &str> = pairs(&self.identity).collect();
+        labels.extend(current.flat_map(|variant| pairs(&variant.info)));
         let mut text = String::new();
         for (name, value) in labels {
             push_label(&mut text, name, &unescaped(value));
