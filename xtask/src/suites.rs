@@ -65,6 +65,7 @@ const OPTIMISED_UNITS: Selection = Selection {
         "-ptext-index",
         "-pengine",
         "-pcodecs",
+        "-pscraper",
         "-ppromql",
         "-precord-store",
         "-pmetric-store",

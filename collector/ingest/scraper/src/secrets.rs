@@ -24,12 +24,19 @@ pub(crate) enum Hide {
 /// Whether the name of a parameter suggests that its value is a secret.
 pub(crate) fn is_secret_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    SECRET_STEMS.iter().any(|stem| name.contains(stem))
+    has_secret_stem(&name)
         || name.split(|letter: char| !letter.is_ascii_alphabetic()).any(|word| SECRET_WORDS.contains(&word))
+}
+
+/// Whether a name leaves no doubt.
+fn has_secret_stem(name: &str) -> bool {
+    let letters = name.to_ascii_lowercase().replace(['_', '-'], "");
+    SECRET_STEMS.iter().any(|stem| letters.contains(stem))
 }
 
 /// An address, a URL or a path without its user and password, and without values of its query.
 pub(crate) fn hide_in_address(address: &str, hide: Hide) -> String {
+    let address = &hide_in_settings(address);
     let start = address.find("://").filter(|at| !address[..*at].contains(['/', '?', '@'])).map_or(0, |at| at + 3);
     let (scheme, mut rest) = address.split_at(start);
     let mut shown = scheme.to_owned();
@@ -48,12 +55,43 @@ pub(crate) fn hide_in_address(address: &str, hide: Hide) -> String {
     format!("{shown}{path}?{}", query.split('&').map(hide_parameter).collect::<Vec<_>>().join("&"))
 }
 
+/// Hides the secrets of a connection string such as `host=db password=a` or `db:1433;password=a`.
+fn hide_in_settings(address: &str) -> String {
+    let mut shown = String::new();
+    let mut rest = address;
+    while let Some((before, after)) = rest.split_once('=') {
+        // A query has its own rules.
+        if before.contains('?') {
+            break;
+        }
+        shown.push_str(before);
+        shown.push('=');
+        rest = after;
+        if is_secret_name(before.rsplit([' ', ';']).next().unwrap_or(before)) {
+            shown.push_str(HIDDEN);
+            rest = match after.strip_prefix('\'') {
+                Some(quoted) => quoted.split_once('\'').map_or("", |(_, rest)| rest),
+                None => &after[after.find([' ', ';']).unwrap_or(after.len())..],
+            };
+        }
+    }
+    shown + rest
+}
+
+/// Whether a label was copied from a parameter that is a secret. A word such as `key` may also name a harmless one, so a label that
+/// merely has the same value stays. In snmp_exporter, `auth` is the name of a profile.
+fn is_secret_label(name: &str, value: &str, params: &[(String, String)]) -> bool {
+    let is_named_like_secret = is_secret_name(name) && name != "auth";
+    let mut equal = params.iter().filter(|(_, sent)| sent == value);
+    name != "job" && equal.any(|(param, _)| has_secret_stem(param) || (is_secret_name(param) && is_named_like_secret))
+}
+
 /// Hides the secrets in the labels of a target's series, and returns whether there were any. `addresses` are the values that are
-/// known to be addresses, and `secrets` those of parameters that are named like a secret.
-pub(crate) fn hide_in_labels(labels: &mut Labels, addresses: &[&str], secrets: &[&str]) -> bool {
+/// known to be addresses, and `params` the names and values of the target's parameters.
+pub(crate) fn hide_in_labels(labels: &mut Labels, addresses: &[&str], params: &[(String, String)]) -> bool {
     let mut has_secret = false;
     for (name, value) in labels {
-        let shown = if secrets.contains(&value.as_str()) {
+        let shown = if is_secret_label(name, value, params) {
             HIDDEN.to_owned()
         } else if name == "instance" || value.contains("://") || addresses.contains(&value.as_str()) {
             hide_in_address(value, Hide::NamedLikeSecrets)

@@ -70,9 +70,7 @@ impl Target {
 
         let params: Vec<(String, String)> = url.query_pairs().into_owned().collect();
         let addresses = [discovered.get("__address__").map_or("", String::as_str)];
-        let secrets: Vec<&str> =
-            params.iter().filter(|(name, _)| is_secret_name(name)).map(|(_, value)| &**value).collect();
-        let has_hidden_labels = hide_in_labels(&mut labels, &addresses, &secrets);
+        let has_hidden_labels = hide_in_labels(&mut labels, &addresses, &params);
         let is_hidden = |name: &str, value: &str| {
             is_secret_name(name)
                 || !labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets))

@@ -13,7 +13,20 @@ fn a_label_loses_the_secrets_of_an_address_and_nothing_else() {
     check("anna:open@tcp(db:3306)/", "*@tcp(db:3306)/");
     check("shop/a?X-Amz-Signature=x&api_key=y&keyspace=z", "shop/a?X-Amz-Signature=*&api_key=*&keyspace=z");
     check("proxy:80/?url=https://anna:open@shop/", "proxy:80/?url=https://*@shop/");
+    check("host=db user=anna password=p@ss port=5432", "host=db user=anna password=* port=5432");
+    check("host=db password='a b' port=5432", "host=db password=* port=5432");
+    check("sqlserver://db:1433;Password=a;user=anna", "sqlserver://db:1433;Password=*;user=anna");
     for plain in ["node:9100", "[::1]:9100", "https://[::1]/@a", "https://blog:443/@anna?page=2&all", ""] {
         check(plain, plain);
     }
+}
+
+#[test]
+fn a_label_that_only_equals_a_parameter_stays() {
+    let pairs = [("job", "orders"), ("team", "orders"), ("auth", "public_v2"), ("key", "k1"), ("copy", "t1")];
+    let mut labels: Labels = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    let params = [("key", "orders"), ("auth", "public_v2"), ("key", "k1"), ("api_key", "t1")];
+    hide_in_labels(&mut labels, &[], &params.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    let shown = pairs.map(|(name, _)| labels[name].as_str());
+    assert_eq!(shown, ["orders", "orders", "public_v2", HIDDEN, HIDDEN]);
 }
