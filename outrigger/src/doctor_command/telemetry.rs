@@ -34,7 +34,13 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     let accounts = accounts.map(|IngestPage { accounts, .. }| accounts).unwrap_or_default();
     found.extend(ledger(&accounts));
     found.extend(stalls(connection, since).await);
-    if all.is_empty() && spans.is_empty() {
+    let has_records = !all.is_empty() || !spans.is_empty();
+    if !has_records && (has_received(&accounts, "logs") || has_received(&accounts, "spans")) {
+        let problem = format!("logs or spans have arrived, but none has a time in the last {since}");
+        found.insert(0, Finding::warn(problem, "check that the senders still run, or widen the range with --since"));
+    } else if !has_records && has_received(&accounts, "metrics") {
+        found.push(Finding::ok(format!("metrics have arrived, but no logs or spans in the last {since}")));
+    } else if !has_records {
         found.insert(
             0,
             Finding::warn(
@@ -49,6 +55,12 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     }
     found.extend(protocols(&accounts));
     found
+}
+
+/// Whether any sender has sent a signal since the start.
+fn has_received(accounts: &[Account], signal: &str) -> bool {
+    let mut of_senders = accounts.iter().filter(|account| account.tenant != "_self");
+    of_senders.any(|account| account.signal == signal && !account.received_by_protocol.is_empty())
 }
 
 /// Records by service.
