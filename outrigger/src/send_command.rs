@@ -7,6 +7,7 @@
 //! - the position of a followed file is saved after the collector has acknowledged everything before it.
 
 mod follow;
+mod otlp_file;
 mod positions;
 mod read;
 mod rotation;
@@ -36,7 +37,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 /// Load log files or a pipe, or follow files with -f. Times, levels and stack traces are recognised.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SendArgs {
-    /// Files to read, plain or compressed with gzip; - is standard input
+    /// Files of log lines or of OTLP requests in JSON, plain or compressed with gzip; - is standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// Keep reading as the files grow and are rotated, and resume where the last run stopped
@@ -81,6 +82,13 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
     let is_following = args.follow && !matches!(&sources[..], [only] if only.is_pipe());
     if !is_following {
         sources.iter().try_for_each(Source::check_readable)?;
+    }
+    let changes_lines = args.follow || args.service.is_some() || !args.attributes.is_empty();
+    if changes_lines && let Some(source) = sources.iter().find(|source| otlp_file::has_requests(&source.path)) {
+        return Err(Failure::usage(format!(
+            "{} holds OTLP requests, which are sent as they are; leave out -f, --service, --attribute and --environment",
+            source.path.display()
+        )));
     }
     let endpoint = crate::demo_command::otlp_endpoint(&args.connection, &args.otlp).await?;
     let tenant = args.connection.resolve().tenant;

@@ -1,7 +1,7 @@
 //! `outrigger send`: files, pipes, and following through rotations and restarts.
 
 use crate::endings::{balanced, stopped_cleanly};
-use crate::ways_in::{TRACE, found, now, start};
+use crate::ways_in::{TRACE, doctor, found, now, start};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use rustix::process::{Pid, Signal, kill_process};
@@ -325,4 +325,34 @@ mod suite_limits {
         assert!(balanced(&process).stored > 2_000_000);
         stopped_cleanly(process);
     }
+}
+
+#[test]
+fn a_file_of_otlp_requests_is_sent_as_it_is() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let time = now().0.to_string();
+    let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": "cart" } }] });
+    let records = json!([{ "timeUnixNano": time, "body": { "stringValue": "paid" } }, { "timeUnixNano": "1000" }]);
+    let logs = json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "logRecords": records }] }] });
+    let metric = json!({ "name": "carts", "gauge": { "dataPoints": [{ "timeUnixNano": time, "asInt": "3" }] } });
+    let metrics = json!({ "resourceMetrics": [{ "resource": resource, "scopeMetrics": [{ "metrics": [metric] }] }] });
+    let span = json!({ "traceId": TRACE, "spanId": "1".repeat(16), "name": "pay", "startTimeUnixNano": time, "endTimeUnixNano": time });
+    let spans = json!({ "resourceSpans": [{ "resource": resource, "scopeSpans": [{ "spans": [span] }] }] });
+    fs::write(dir.path().join("lines.jsonl.gz"), gzip(format!("{logs}\n{metrics}\n").as_bytes())).unwrap();
+    fs::write(dir.path().join("indented.json"), format!("{spans:#}")).unwrap();
+
+    for arguments in ["-f indented.json", "--service shop indented.json"] {
+        let (code, printed) = Sender::start(&process, dir.path(), arguments).end(dir.path());
+        assert!(code == 64 && printed.contains("holds OTLP requests"), "{printed}");
+    }
+    let (code, printed) = Sender::start(&process, dir.path(), "lines.jsonl.gz indented.json").end(dir.path());
+    assert!(code == 0 && printed.contains("Sent 3 records from 3 OTLP requests.\n  1 rejected"), "{printed}");
+    assert_eq!(found(&process, "service=cart", 1)[0]["body"], "paid");
+    assert!(!doctor(&process, dir.path()).contains("no telemetry"));
+
+    fs::write(dir.path().join("cut.json"), format!("{metrics}\n{{\"resourceMetrics\":[")).unwrap();
+    let (code, printed) = Sender::start(&process, dir.path(), "cut.json").end(dir.path());
+    assert!(code == 65 && printed.contains("cannot read") && printed.contains("Sent 1 record"), "{printed}");
+    stopped_cleanly(process);
 }

@@ -1,5 +1,6 @@
 //! Reads inputs into batches of records.
 
+use super::otlp_file::{self, Signal};
 use super::positions::Position;
 use crate::failure::Failure;
 use basics::{Clock, Timestamp};
@@ -46,10 +47,19 @@ pub(super) struct Source {
     zone: Zone,
 }
 
+/// An OTLP request.
+pub(super) struct Request {
+    /// Compressed with zstd.
+    pub(super) body: Vec<u8>,
+    pub(super) records: usize,
+    /// The signal of a request in JSON that a file had. Translated lines are logs in protobuf.
+    pub(super) json_signal: Option<&'static Signal>,
+}
+
 /// A request, and what is true once it is acknowledged.
 pub(super) struct Batch {
-    /// Compressed with zstd, with the number of its records; `None` if there are none.
-    pub(super) request: Option<(Vec<u8>, usize)>,
+    /// `None` if there are no records.
+    pub(super) request: Option<Request>,
     /// One for each followed file.
     pub(super) positions: Vec<Option<Position>>,
     pub(super) counts: Counts,
@@ -66,6 +76,16 @@ pub(super) struct Batcher {
     begun: Instant,
     tx: mpsc::Sender<Batch>,
     stop: Shutdown,
+}
+
+impl Request {
+    /// `None` without records.
+    pub(super) fn compressed(body: &[u8], records: usize, json_signal: Option<&'static Signal>) -> Option<Request> {
+        if records == 0 {
+            return None;
+        }
+        Some(Request { body: deflate(Coding::Zstd, body)?, records, json_signal })
+    }
 }
 
 impl Source {
@@ -114,6 +134,12 @@ impl Source {
 
     /// Reads it to its end, or until the stop.
     pub(super) fn read_all(&self, out: &mut Batcher) {
+        if otlp_file::has_requests(&self.path) {
+            if let Err(error) = otlp_file::read(&self.path, out) {
+                out.errors.push(self.cannot_read(&error));
+            }
+            return;
+        }
         let modified = self.path.metadata().ok().filter(|file| file.is_file()).map(|file| modified(&file));
         let mut lines = self.lines(modified, 0);
         if let Err(error) = self.read_into(&mut lines, out) {
@@ -193,7 +219,18 @@ impl Batcher {
     pub(super) fn hand_over(&mut self, positions: Vec<Option<Position>>) {
         let records = std::mem::replace(&mut self.records, builder());
         let count = records.record_count();
-        let request = (count > 0).then(|| deflate(Coding::Zstd, &records.finish())).flatten().map(|body| (body, count));
+        self.send(Request::compressed(&records.finish(), count, None), positions);
+        // Lines without a time get the time at which their batch began.
+        self.records = builder();
+        self.begun = Instant::now();
+    }
+
+    /// Like [`Batcher::hand_over`], for a request that is complete already.
+    pub(super) fn hand_over_request(&mut self, request: Option<Request>) {
+        self.send(request, Vec::new());
+    }
+
+    fn send(&mut self, request: Option<Request>, positions: Vec<Option<Position>>) {
         let batch = Batch {
             request,
             positions,
@@ -201,8 +238,6 @@ impl Batcher {
             errors: std::mem::take(&mut self.errors),
         };
         basics::ignore_error(self.tx.blocking_send(batch), "the uploader has failed, and says why");
-        // Lines without a time get the time at which their batch began.
-        (self.records, self.begun) = (builder(), Instant::now());
     }
 }
 

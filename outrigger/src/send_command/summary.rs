@@ -16,6 +16,8 @@ pub(super) struct Summary {
     progress: ProgressBar,
     counts: Counts,
     stored: u64,
+    /// The OTLP requests that files had.
+    requests: u64,
     /// By the collector's reason.
     rejected: BTreeMap<String, u64>,
     errors: usize,
@@ -23,7 +25,7 @@ pub(super) struct Summary {
 
 impl Summary {
     pub(super) fn new(progress: ProgressBar) -> Summary {
-        Summary { progress, counts: Counts::default(), stored: 0, rejected: BTreeMap::new(), errors: 0 }
+        Summary { progress, counts: Counts::default(), stored: 0, requests: 0, rejected: BTreeMap::new(), errors: 0 }
     }
 
     pub(super) fn note_errors(&mut self, errors: Vec<String>) {
@@ -31,7 +33,7 @@ impl Summary {
         errors.iter().for_each(|error| self.warn(error));
     }
 
-    pub(super) fn add(&mut self, counts: Counts, Uploaded { records, rejection }: Uploaded) {
+    pub(super) fn add(&mut self, counts: Counts, Uploaded { records, rejection, is_of_file }: Uploaded) {
         if counts.omitted_messages > 0 && self.counts.omitted_messages == 0 {
             self.warn("journalctl has omitted long messages; run it with --all");
         }
@@ -39,15 +41,20 @@ impl Summary {
             self.warn("some bytes are not UTF-8, and are replaced; to keep them, use `iconv -f ENCODING FILE | outrigger send -`");
         }
         self.counts.add(counts);
+        self.requests += u64::from(is_of_file);
         self.stored += records.saturating_sub(rejection.rejected);
         // Each reason reads `2 of 9 log records rejected: REASON (…)`.
         for sentence in rejection.message.split("; ") {
             let Some((count, reason)) = sentence.split_once(" rejected: ") else { continue };
             let reason = escaped(reason.split(" (").next().unwrap_or(reason)).to_string();
             if !self.rejected.contains_key(&reason) {
-                let advice =
-                    if reason.contains(TOO_OLD) { "; to keep them, raise collector.logs.retention" } else { "" };
-                self.warn(&format!("the collector rejects some lines: {reason}{advice}"));
+                let advice = match (reason.contains(TOO_OLD), is_of_file) {
+                    (false, _) => "",
+                    (true, false) => "; to keep them, raise collector.logs.retention",
+                    (true, true) => "; to keep them, raise the retention of their signal",
+                };
+                let rejected = if is_of_file { "records" } else { "lines" };
+                self.warn(&format!("the collector rejects some {rejected}: {reason}{advice}"));
             }
             *self.rejected.entry(reason).or_default() +=
                 count.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
@@ -58,11 +65,14 @@ impl Summary {
     /// `url` is the one that the user typed.
     pub(super) fn text(&self, url: Option<&str>) -> String {
         let Counts { lines, untimed, times, .. } = self.counts;
-        let mut text = format!(
-            "Sent {} from {}.\n",
-            counted(HumanCount(self.stored), "record"),
-            counted(HumanCount(lines), "line")
-        );
+        let mut inputs = Vec::new();
+        if lines > 0 || self.requests == 0 {
+            inputs.push(counted(HumanCount(lines), "line"));
+        }
+        if self.requests > 0 {
+            inputs.push(counted(HumanCount(self.requests), "OTLP request"));
+        }
+        let mut text = format!("Sent {} from {}.\n", counted(HumanCount(self.stored), "record"), inputs.join(" and "));
         text.extend(
             self.rejected.iter().map(|(reason, count)| format!("  {} rejected: {reason}\n", HumanCount(*count))),
         );
@@ -72,7 +82,7 @@ impl Summary {
         if let Some((oldest, newest)) = times {
             text.push_str(&format!("  the timestamps are from {oldest} to {newest}\n"));
         }
-        if self.stored > 0 {
+        if self.stored > 0 && lines > 0 {
             let hours = times.map_or(0, |(oldest, _)| SystemClock::new().now().since(oldest).as_secs() / 3_600) + 1;
             let since = if hours > 48 { format!("{}d", hours.div_ceil(24)) } else { format!("{hours}h") };
             let url = url.map(|url| format!(" --url {url}")).unwrap_or_default();
@@ -87,7 +97,7 @@ impl Summary {
             return Err(Failure::corrupt(format!("{} could not be read to the end", counted(self.errors, "input"))));
         }
         if self.stored == 0 && !self.rejected.is_empty() {
-            Err(Failure::corrupt("all lines were rejected".to_owned()))
+            Err(Failure::corrupt(format!("all {} were rejected", if self.requests > 0 { "records" } else { "lines" })))
         } else {
             Ok(())
         }

@@ -1,5 +1,7 @@
 //! Sends a batch over OTLP until the collector has acknowledged it.
 
+use super::otlp_file::Signal;
+use super::read::Request;
 use crate::demo_command::{NO_OTLP_HERE, pause_after};
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
@@ -8,7 +10,7 @@ use collector::client::{PartialSuccess, Status};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, StatusCode};
 use indicatif::ProgressBar;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// How long the load of files waits for a collector that has gone away.
@@ -26,6 +28,8 @@ pub(super) struct Uploader {
 pub(super) struct Uploaded {
     pub(super) records: u64,
     pub(super) rejection: PartialSuccess,
+    /// The batch was a request in a file, and not lines.
+    pub(super) is_of_file: bool,
 }
 
 impl Uploader {
@@ -40,17 +44,15 @@ impl Uploader {
     }
 
     /// A retry has the same bytes, so the collector stores them once.
-    pub(super) async fn upload(
-        &self,
-        request: Option<(Vec<u8>, usize)>,
-        progress: &ProgressBar,
-    ) -> Result<Uploaded, Failure> {
-        let Some((body, records)) = request else { return Ok(Uploaded::default()) };
+    pub(super) async fn upload(&self, request: Option<Request>, progress: &ProgressBar) -> Result<Uploaded, Failure> {
+        let Some(Request { body, records, json_signal }) = request else { return Ok(Uploaded::default()) };
         let (body, begun, mut is_first) = (Bytes::from(body), Instant::now(), true);
         loop {
             let mut headers = HeaderMap::new();
-            let failure = match self.attempt(body.clone(), &mut headers).await {
-                Ok(rejection) => return Ok(Uploaded { records: records as u64, rejection }),
+            let failure = match self.attempt(body.clone(), json_signal, &mut headers).await {
+                Ok(rejection) => {
+                    return Ok(Uploaded { records: records as u64, rejection, is_of_file: json_signal.is_some() });
+                }
                 Err(failure) => failure,
             };
             if !failure.is_unavailable() || !self.never_gives_up && begun.elapsed() >= GIVE_UP_AFTER {
@@ -64,16 +66,27 @@ impl Uploader {
     }
 
     /// Sets `headers` to those of the response.
-    async fn attempt(&self, body: Bytes, headers: &mut HeaderMap) -> Result<PartialSuccess, Failure> {
-        let request = self.endpoint.request("POST", "/v1/logs");
-        let request = request.header(CONTENT_TYPE, "application/x-protobuf").header(CONTENT_ENCODING, "zstd");
+    async fn attempt(
+        &self,
+        body: Bytes,
+        json_signal: Option<&Signal>,
+        headers: &mut HeaderMap,
+    ) -> Result<PartialSuccess, Failure> {
+        let request = match json_signal {
+            Some(signal) => self.endpoint.request("POST", signal.path).header(CONTENT_TYPE, "application/json"),
+            None => self.endpoint.request("POST", "/v1/logs").header(CONTENT_TYPE, "application/x-protobuf"),
+        };
+        let request = request.header(CONTENT_ENCODING, "zstd");
         let response =
             self.endpoint.send(request.header(USER_AGENT, format!("outrigger-send/{}", crate::VERSION)), body).await?;
         let status = response.status();
         headers.clone_from(response.headers());
         let body = self.endpoint.bytes(response).await?;
         if status == StatusCode::OK {
-            return Ok(PartialSuccess::from_protobuf(&body));
+            return Ok(match json_signal {
+                Some(signal) => rejection_in_json(&body, signal),
+                None => PartialSuccess::from_protobuf(&body),
+            });
         }
         let message = Status::from_protobuf(&body).map(|status| json!({ "message": status.message }));
         let advice = match status {
@@ -88,6 +101,15 @@ impl Uploader {
         let is_temporary = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT);
         Err(if is_temporary { Failure::unavailable(failure.message) } else { failure })
     }
+}
+
+fn rejection_in_json(response: &[u8], signal: &Signal) -> PartialSuccess {
+    let response: Value = serde_json::from_slice(response).unwrap_or_default();
+    let partial = &response["partialSuccess"];
+    // 64-bit integers are strings in OTLP/JSON.
+    let count = &partial[signal.rejected_key];
+    let rejected = count.as_u64().or_else(|| count.as_str()?.parse().ok()).unwrap_or(0);
+    PartialSuccess { rejected, message: partial["errorMessage"].as_str().unwrap_or("").into() }
 }
 
 /// Names a collector in the saved positions. The usual ports of one host are one collector, so files are not sent again when the
