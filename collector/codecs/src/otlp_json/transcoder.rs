@@ -40,8 +40,6 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
     if json.len() > limit {
         return Err(CodecError::BodyTooLarge { limit_bytes: limit as u64 });
     }
-    // A buffer that doubles would take up to three times its length.
-    out.reserve_exact(json.len() * growth_max(limits.signal));
     let mut transcoder = Transcoder {
         signal: limits.signal,
         reader: JsonReader::new(json),
@@ -55,7 +53,7 @@ pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Res
         misspelt: None,
         strange: None,
     };
-    transcoder.request()?;
+    transcoder.request(json.len() * growth_max(limits.signal))?;
     Ok(transcoder.into_notes())
 }
 
@@ -136,7 +134,8 @@ impl<'a> Transcoder<'a, '_> {
         JsonNotes { warnings, replaced_texts: self.reader.replaced_texts(), ..self.notes }
     }
 
-    fn request(&mut self) -> Outcome {
+    /// `out_bytes_max` is the most that the request can take as protobuf.
+    fn request(&mut self, mut out_bytes_max: usize) -> Outcome {
         if self.reader.first_character() != Some(b'{') {
             return Err(self.reader.error(match self.signal {
                 Telemetry::Logs => "expected an object: logs are sent as {\"resourceLogs\":[{\"scopeLogs\":[…]}]}",
@@ -148,7 +147,11 @@ impl<'a> Transcoder<'a, '_> {
         }
         let names = EnvelopeNames::of(self.signal);
         self.object(|this, key| match key {
-            _ if key == names.resources => this.list(export_request::RESOURCES, Self::resource_records),
+            _ if key == names.resources => {
+                // A buffer that doubles would take up to three times its length. A text that is no request needs none.
+                this.out.reserve_exact(std::mem::take(&mut out_bytes_max));
+                this.list(export_request::RESOURCES, Self::resource_records)
+            }
             _ => this.pass_over_envelope(key),
         })?;
         self.reader.end()

@@ -31,6 +31,11 @@ impl<'a> MessageWriter<'a> {
         MessageWriter { out, bytes_max }
     }
 
+    /// Makes room for exactly this many more bytes.
+    pub(crate) fn reserve_exact(&mut self, bytes: usize) {
+        self.out.reserve_exact(bytes);
+    }
+
     /// True when a string was left out, which makes the output useless.
     pub(crate) fn is_full(&self) -> bool {
         self.bytes_max == 0
