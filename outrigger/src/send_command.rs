@@ -3,7 +3,7 @@
 //! A thread reads and translates (`read`, `follow`), while this task uploads its batches one by one.
 //!
 //! Always true:
-//! - only a few batches are in memory, whatever the size of the input;
+//! - only a few batches are in memory, whatever the size of the input. A request in an OTLP file is one batch, however large;
 //! - the position of a followed file is saved after the collector has acknowledged everything before it.
 
 mod follow;
