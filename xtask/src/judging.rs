@@ -1,8 +1,7 @@
 //! `cargo xtask judge`: programs and tests that others wrote for Redis, run against the cache.
 
 use crate::failure::Failure;
-use crate::runner::Profile;
-use crate::{ready, stage, suites};
+use crate::{builds, ready, stage};
 
 /// Runs the judge of the cache, which reads the arguments. Builds the binary unless they name one.
 pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
@@ -11,8 +10,8 @@ pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
     };
     let mut judge = stage::program("python3", &["tests/real-input/cache/judge.py"]);
     if !arguments.iter().any(|word| word.starts_with("--binary") || word == "--help") {
-        ready::require(suites::named("redis")?.needs)?;
-        judge.arg("--binary").arg(Profile::Release.build_binary()?);
+        ready::require("redis")?;
+        judge.arg("--binary").arg(builds::build_release_binary()?);
     }
     stage::run(ready::add_unpacked_programs(&mut judge).args(arguments))
 }

@@ -6,10 +6,14 @@
 
 mod benching;
 mod book;
+mod builds;
 mod failure;
+mod files;
 mod fuzzing;
+mod inputs;
 mod judging;
 mod page;
+mod passes;
 mod ready;
 mod release;
 mod runner;
@@ -53,11 +57,6 @@ enum Task {
     Judge(Forwarded),
     /// Retake the screenshots of the documentation
     Pictures,
-    /// Run the crash proofs and the property tests with many more cases
-    Soak {
-        /// Only the end-to-end tests that match, such as `neighbours` or `bucket`
-        tests: Vec<String>,
-    },
     /// Run libFuzzer on a decoder
     Fuzz(fuzzing::Request),
     /// Build the archives, packages, image and chart of a version
@@ -81,7 +80,6 @@ fn main() -> ExitCode {
         Task::Bench(Forwarded { arguments }) => benching::bench(&arguments),
         Task::Judge(Forwarded { arguments }) => judging::judge(&arguments),
         Task::Pictures => page::pictures(),
-        Task::Soak { tests } => benching::soak(&tests),
         Task::Fuzz(request) => fuzzing::run(&request),
         Task::Release(request) => release::run(&request),
     };

@@ -7,9 +7,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use crate::builds::{self, Profile};
 use crate::failure::Failure;
-use crate::runner::Profile;
-use crate::{ready, stage, suites};
+use crate::{ready, stage};
 
 /// The sources, from the repository's folder.
 const SOURCES: &str = "collector/web/ui/web";
@@ -28,7 +28,7 @@ pub(crate) fn check() -> Result<(), Failure> {
     let fresh = stage::target_folder().join("page");
     let folder = fresh.display().to_string();
     // The binary prints the OpenAPI document.
-    let binary = Profile::Release.build_binary()?;
+    let binary = Profile::Release.binary();
     stage::run(npm(&["run", "api", "--", "--check"]).env("OUTRIGGER_BIN", binary))?;
     stage::run(&mut npm(&["run", "format:check"]))?;
     stage::run(&mut npm(&["run", "types"]))?;
@@ -44,9 +44,9 @@ pub(crate) fn check() -> Result<(), Failure> {
 
 /// Runs the end-to-end tests of the page, and keeps the pictures that they take for the documents.
 pub(crate) fn pictures() -> Result<(), Failure> {
-    ready::require(suites::named("browser")?.needs)?;
+    ready::require("browser")?;
     let mut command = stage::cargo(&["test", "--locked", "--workspace", "--test", "e2e", "--", "page::"]);
-    ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", Profile::Release.build_binary()?);
+    ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", builds::build_release_binary()?);
     stage::run(command.env("OUTRIGGER_PICTURES", crate::repository().join(PICTURES)))
 }
 

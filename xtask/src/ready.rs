@@ -7,10 +7,12 @@
 //!
 //! Start at [`Need`].
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::failure::Failure;
+use crate::suites::Form;
 use crate::{release, stage, suites};
 
 /// The oldest Node that the web UI's tools and the JavaScript clients run on.
@@ -24,7 +26,7 @@ pub(crate) struct TestData {
     what: &'static str,
     /// The environment variable that names the folder.
     variable: &'static str,
-    /// Its name in the folder of test data beside the checkout.
+    /// Its name in a folder of test data.
     name: &'static str,
 }
 
@@ -39,12 +41,14 @@ pub(crate) const LABELLED_INCIDENTS: TestData =
 /// Something that a suite needs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Need {
-    /// Something that cannot be installed: its description, and a shell command that succeeds when the machine has it.
+    /// Something that a machine may be unable to have: its description, and a shell command that succeeds when it has it.
     Machine(&'static str, &'static str),
+    /// Data that is no part of this project, and that a machine may be unable to get.
+    Data(TestData),
+    /// A program that the user has to install: its description, and a shell command that succeeds when it is installed.
+    Program(&'static str, &'static str),
     /// Node, at least [`NODE_OLDEST`], with npm.
     Node,
-    /// Data that cannot be installed.
-    Data(TestData),
     /// A Debian package that works only in its usual place, and a shell command that succeeds when it is installed.
     System(&'static str, &'static str),
     /// A Debian package to unpack into the target folder, and a shell command that succeeds when it is installed or
@@ -54,60 +58,111 @@ pub(crate) enum Need {
     Script(&'static str, &'static str),
     /// Pinned tools of the release, and what they are.
     Tools(fn() -> Result<(), Failure>, &'static str),
+    /// The feature `kafka` in the dev build, and what compiling it needs.
+    KafkaClient(&'static [Need]),
+    /// Needs of the suite's long form only.
+    InLongForm(&'static [Need]),
+}
+
+/// The needs that this user cannot meet on this machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Missing {
+    /// Completes the sentence "it needs …".
+    pub(crate) description: String,
+    /// True when the machine cannot have one of them, so that installing the others would not help.
+    pub(crate) is_unobtainable: bool,
 }
 
 /// `cargo xtask ready`: installs what the named suites need, or what all of them need.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let named = arguments.iter().map(|name| suites::named(name)).collect::<Result<Vec<_>, _>>()?;
     let chosen = if named.is_empty() { suites::SUITES.iter().collect() } else { named };
+    let mut installer = Installer::default();
     for suite in chosen {
-        match missing(suite.needs) {
-            Some(missing) => println!("ready: `{}` cannot run here: it needs {missing}", suite.name),
-            None => install(suite.needs)?,
+        let needs = suite.needs_in(Form::Short);
+        match missing(&needs) {
+            Some(missing) => println!("ready: `{}` cannot run here: it needs {}", suite.name, missing.description),
+            None => installer.install(&needs)?,
         }
     }
     Ok(())
 }
 
-/// Describes the needs that this user cannot meet on this machine. Installs nothing.
-pub(crate) fn missing(needs: &[Need]) -> Option<String> {
+/// Checks the needs, as [`suites::Suite::needs_in`] lists them. Installs nothing.
+pub(crate) fn missing(needs: &[Need]) -> Option<Missing> {
     let has_apt = holds("command -v apt-get");
     let may_install = has_apt && holds("test \"$(id -u)\" = 0");
-    let (mut missing, mut packages) = (Vec::new(), Vec::new());
+    let mut unobtainable = Vec::new();
+    let mut programs = Vec::new();
+    let mut packages = Vec::new();
     for need in needs {
         match *need {
-            Need::Machine(what, proof) if !holds(proof) => missing.push(what.to_string()),
-            Need::Node => missing.extend(missing_node()),
-            Need::Data(data) if !data.folder().is_dir() => missing.push(format!("{} in {}", data.what, data.variable)),
+            Need::Machine(what, proof) if !holds(proof) => unobtainable.push(what.to_string()),
+            Need::Data(data) if !data.folder().is_dir() => unobtainable.push(data.description()),
+            Need::Program(what, proof) if !holds(proof) => programs.push(what.to_string()),
+            Need::Node => programs.extend(missing_node()),
             Need::System(package, proof) if !may_install && !holds(proof) => packages.push(package),
             Need::Unpacked(package, proof) if !has_apt && !holds(proof) => packages.push(package),
-            Need::Machine(..) | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
-            Need::Script(..) | Need::Tools(..) => {}
+            Need::Machine(..) | Need::Data(_) | Need::Program(..) | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Script(..) | Need::Tools(..) | Need::KafkaClient(_) | Need::InLongForm(_) => {}
         }
     }
     if !packages.is_empty() {
-        missing.push(format!("Debian packages (sudo apt-get install --no-install-recommends {})", packages.join(" ")));
+        programs.push(format!("Debian packages (sudo apt-get install --no-install-recommends {})", packages.join(" ")));
     }
-    (!missing.is_empty()).then(|| missing.join(", and "))
+    let is_unobtainable = !unobtainable.is_empty();
+    let description = [unobtainable, programs].concat().join(", and ");
+    (!description.is_empty()).then_some(Missing { description, is_unobtainable })
 }
 
-/// Installs the needs, or fails with those that cannot be met.
-pub(crate) fn require(needs: &[Need]) -> Result<(), Failure> {
-    match missing(needs) {
-        Some(missing) => Err(Failure::Refused(format!("this needs {missing}"))),
-        None => install(needs),
+/// Installs what the short form of a suite needs, or fails with the needs that cannot be met.
+pub(crate) fn require(suite: &str) -> Result<(), Failure> {
+    let needs = suites::named(suite)?.needs_in(Form::Short);
+    match missing(&needs) {
+        Some(missing) => Err(Failure::Refused(format!("this needs {}", missing.description))),
+        None => Installer::default().install(&needs),
     }
 }
 
-/// Installs the needs that are not met yet.
-pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
-    let (mut system, mut unpacked) = (Vec::new(), Vec::new());
+/// Installs needs, and runs each script only once however many suites need it.
+#[derive(Default)]
+pub(crate) struct Installer {
+    installed: BTreeSet<&'static str>,
+}
+
+impl Installer {
+    /// Installs the needs that are not met yet.
+    pub(crate) fn install(&mut self, needs: &[Need]) -> Result<(), Failure> {
+        install_packages(needs)?;
+        for need in needs {
+            let (Need::Script(_, what) | Need::Tools(_, what)) = *need else { continue };
+            if self.installed.contains(what) {
+                continue;
+            }
+            println!("installing, unless already there: {what}");
+            if let Need::Script(script, _) = *need {
+                stage::run(&mut stage::program("sh", &[script]))?;
+            } else if let Need::Tools(install, _) = *need {
+                install()?;
+            }
+            self.installed.insert(what);
+        }
+        Ok(())
+    }
+}
+
+fn install_packages(needs: &[Need]) -> Result<(), Failure> {
+    let mut system = Vec::new();
+    let mut unpacked = Vec::new();
     for need in needs {
-        match *need {
-            Need::System(package, proof) if !holds(proof) => system.push(package),
-            Need::Unpacked(package, proof) if !holds(proof) => unpacked.push(package),
-            Need::Machine(..) | Need::Node | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
-            Need::Script(..) | Need::Tools(..) => {}
+        if let Need::System(package, proof) = *need
+            && !holds(proof)
+        {
+            system.push(package);
+        } else if let Need::Unpacked(package, proof) = *need
+            && !holds(proof)
+        {
+            unpacked.push(package);
         }
     }
     if !system.is_empty() {
@@ -121,16 +176,10 @@ pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
         stage::run(stage::program("sh", &["tests/real-input/debian.sh"]).args(unpacked))?;
     }
     for need in needs {
-        if let Need::Script(_, what) | Need::Tools(_, what) = need {
-            println!("installing, unless already there: {what}");
-        }
-        match *need {
-            Need::Script(script, _) => stage::run(&mut stage::program("sh", &[script]))?,
-            Need::Tools(install, _) => install()?,
-            Need::System(package, proof) | Need::Unpacked(package, proof) if !holds(proof) => {
-                return Err(Failure::Refused(format!("{package} is installed, but `{proof}` fails")));
-            }
-            Need::Machine(..) | Need::Node | Need::Data(_) | Need::System(..) | Need::Unpacked(..) => {}
+        if let Need::System(package, proof) | Need::Unpacked(package, proof) = *need
+            && !holds(proof)
+        {
+            return Err(Failure::Refused(format!("{package} is installed, but `{proof}` fails")));
         }
     }
     Ok(())
@@ -172,10 +221,17 @@ fn unpacked_folder() -> PathBuf {
 }
 
 impl TestData {
-    /// By default, test data lies in a folder beside the checkout.
-    fn folder(self) -> PathBuf {
-        let beside = || crate::repository().with_file_name("shared").join("data").join(self.name);
-        std::env::var_os(self.variable).map_or_else(beside, |given| crate::repository().join(Path::new(&given)))
+    fn description(self) -> String {
+        format!("{} in {} (tests/real-input/fetch-data.sh downloads it)", self.what, self.variable)
+    }
+
+    /// The folder that the variable names, else one beside the checkout, else the one that fetch-data.sh fills.
+    pub(crate) fn folder(self) -> PathBuf {
+        if let Some(given) = std::env::var_os(self.variable) {
+            return crate::repository().join(given);
+        }
+        let beside = crate::repository().with_file_name("shared").join("data").join(self.name);
+        if beside.is_dir() { beside } else { crate::repository().join("target/data").join(self.name) }
     }
 }
 

@@ -1,6 +1,7 @@
 //! `cargo xtask release`: makes every file that a version is published as, without Docker.
 //!
 //! Always true:
+//! - every suite has passed on the files that are released, unless the caller waives that;
 //! - each architecture has one binary, and its archive, package and image hold the same bytes of it;
 //! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip, xz and dpkg-deb. They do
 //!   not depend on the time, the user or the folder.
@@ -14,7 +15,6 @@ mod chart;
 mod checkout;
 mod contents;
 mod deb;
-mod files;
 mod image;
 mod manifests;
 mod notices;
@@ -27,7 +27,7 @@ mod tools;
 use std::path::{Path, PathBuf};
 
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage, test_command};
 use architecture::Architecture;
 use checkout::Checkout;
 use request::ReleaseTask;
@@ -123,6 +123,9 @@ fn release(request: &Request) -> Result<(), Failure> {
     let checkout = Checkout::read(crate::repository())?;
     if !request.allows_changes {
         checkout.require_clean()?;
+    }
+    if !request.allows_untested {
+        test_command::require_every_pass()?;
     }
     let tools = Tools::new()?;
     let version = request.version.as_ref().unwrap_or(&checkout.version);

@@ -1,168 +1,209 @@
-//! Builds and runs a selection of tests: with cargo-nextest where it is installed or can be downloaded, else with `cargo test`.
+//! Runs the steps of one suite from finished builds: with cargo-nextest where it is installed or can be downloaded, else with
+//! `cargo test`.
 //!
-//! Both select tests by the same substrings of their paths, and neither retries a test.
+//! Both select tests by the same substrings of their paths, and neither retries a test. cargo-nextest is given the list of
+//! built programs, so it never calls cargo, and several suites can run at once.
 //!
-//! Start at [`Runner::run`].
+//! Start at [`Runner::run_suite`].
 
-mod early_build;
 mod tally;
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::builds::{self, Builds};
 use crate::failure::Failure;
-use crate::{ready, stage};
-use early_build::EarlyBuild;
+use crate::suites::{Form, Load, Parallelism, Programs, Selection, Step, Suite};
+use crate::{files, ready, stage};
 pub(crate) use tally::Tally;
 
-/// A test belongs to the suite NAME when its path has a module `suite_NAME`.
-pub(crate) const SUITE_PREFIX: &str = "suite_";
-
-/// Seeds property tests. It is the same in each run unless the caller sets it, so a failure repeats; the soak draws new cases.
+/// Seeds property tests. In the short form it is the same in each run unless the caller sets it, so a failure repeats.
 const RANDOM_SEED: &str = "PROPTEST_RNG_SEED";
-/// Where .config/nextest.toml has nextest write its results.
-const NEXTEST_RESULTS: &str = "target/nextest/default/junit.xml";
+/// What the long form sets, unless the caller has: the long series, 500,000 workloads for the simulated disk of the
+/// write-ahead log instead of some hundred, and ten times the cases for property tests.
+const LONG_FORM_VARIABLES: [(&str, &str); 3] =
+    [("OUTRIGGER_SOAK", "1"), ("OUTRIGGER_SOAK_SEEDS", "500000"), ("OUTRIGGER_PROPERTY_ROUNDS", "10")];
+const PROXY_VARIABLES: [&str; 8] =
+    ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy", "NO_PROXY", "no_proxy"];
 
-/// A way to build: a profile of cargo, and features.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Profile {
-    Dev,
-    /// Like `Dev`, with the feature `kafka`.
-    DevWithKafka,
-    Release,
-}
-
-impl Profile {
-    fn name(self) -> &'static str {
-        match self {
-            Profile::Dev | Profile::DevWithKafka => "dev",
-            Profile::Release => "release",
-        }
-    }
-
-    /// The path of `outrigger` in this profile.
-    pub(crate) fn binary(self) -> PathBuf {
-        let folder = match self {
-            Profile::Dev | Profile::DevWithKafka => "debug",
-            Profile::Release => "release",
-        };
-        stage::target_folder().join(folder).join("outrigger")
-    }
-
-    /// Builds `outrigger`, and returns its path.
-    pub(crate) fn build_binary(self) -> Result<PathBuf, Failure> {
-        let targets: &[&str] = match self {
-            // With the test programs, so that outside crates get the features of tests and are compiled only once.
-            Profile::Dev => &["--workspace", "--bin", "outrigger", "--tests"],
-            Profile::DevWithKafka => {
-                &["--workspace", "--bin", "outrigger", "--test", "e2e", "--features", "outrigger/kafka"]
-            }
-            Profile::Release => &[],
-        };
-        stage::run(stage::cargo(&["build", "--locked", "--profile", self.name()]).args(targets))?;
-        Ok(self.binary())
-    }
-}
-
-/// Which tests to run, and how.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Selection {
-    /// Cargo's arguments that name the test programs.
-    pub(crate) programs: &'static [&'static str],
-    pub(crate) profile: Profile,
-    /// The build of `outrigger` that the tests start; `None` when they start none.
-    pub(crate) binary: Option<Profile>,
-    /// Whether each test runs with no other beside it.
-    pub(crate) is_alone: bool,
-}
-
-/// Runs tests, and counts their results.
+/// Runs suites, after the builds.
 #[derive(Default)]
 pub(crate) struct Runner {
     nextest: Option<PathBuf>,
-    early_build: EarlyBuild,
-    pub(crate) tally: Tally,
+    optimised_crates: BTreeSet<String>,
+    /// Only the tests whose path contains one of these run. Without any, all do, and the checks too.
+    filter: Vec<String>,
 }
 
 impl Runner {
-    /// Finds or installs cargo-nextest, and starts the release builds that these selections will need.
-    pub(crate) fn new(selections: Vec<Selection>) -> Runner {
+    /// Finds or installs cargo-nextest, and lists the programs that the builds have made.
+    pub(crate) fn new(builds: &Builds, filter: &[String]) -> Result<Runner, Failure> {
         let nextest = ready::nextest().inspect_err(|failure| println!("using `cargo test`: {failure}")).ok();
-        Runner { nextest, early_build: EarlyBuild::start(selections), tally: Tally::default() }
+        let runner = Runner { nextest, optimised_crates: builds.optimised_crates.clone(), filter: filter.to_vec() };
+        let Some(nextest) = &runner.nextest else { return Ok(runner) };
+        let metadata = files::output(&mut stage::cargo(&["metadata", "--locked", "--no-deps", "--format-version=1"]))?;
+        files::write(&run_folder().join("metadata.json"), &metadata)?;
+        for &programs in &builds.programs {
+            let mut list = files::program(nextest);
+            list.args(["nextest", "list", "--locked", "--list-type=binaries-only", "--message-format=json"]);
+            list.args(builds::program_arguments(programs, &runner.optimised_crates));
+            files::write(&program_list(programs), &files::output(&mut list)?)?;
+        }
+        Ok(runner)
     }
 
-    /// Runs the selected tests that match `filter`, which is a list of libtest's arguments. It is no failure when none matches.
-    pub(crate) fn run(&mut self, selection: Selection, filter: &[String]) -> Result<(), Failure> {
-        let mut command = self.command(selection);
-        command.args(["--locked", "--no-fail-fast"]).args(selection.programs).arg("--").args(filter);
-        ready::add_unpacked_programs(&mut command);
-        remove_proxy_variables(&mut command)?;
-        if let Some(profile) = selection.binary {
-            let is_built = profile == Profile::Release && self.early_build.wait_for_binary();
-            command.env("OUTRIGGER_BIN", if is_built { profile.binary() } else { profile.build_binary()? });
-        }
-        if std::env::var_os(RANDOM_SEED).is_none() {
-            command.env(RANDOM_SEED, "1");
-        }
-        self.run_and_count(&mut command)
+    /// Tells whether suites can run side by side. Calls of `cargo test` would wait for each other's lock.
+    pub(crate) fn can_overlap(&self) -> bool {
+        self.nextest.is_some()
     }
 
-    fn command(&self, selection: Selection) -> Command {
-        let profile = selection.profile.name();
-        let (mut command, threads) = match &self.nextest {
-            Some(nextest) => {
-                let arguments = [
-                    "nextest",
-                    "run",
-                    "--profile=default",
-                    "--retries=0",
-                    "--no-tests=pass",
-                    "--cargo-profile",
-                    profile,
-                ];
-                (stage::program(&nextest.to_string_lossy(), &arguments), "NEXTEST_TEST_THREADS")
+    /// Runs every step, whatever an earlier one found.
+    ///
+    /// A check counts as one test, and so does a failure that no test accounts for, such as a program that does not start.
+    pub(crate) fn run_suite(&self, suite: &Suite, form: Form) -> Tally {
+        let mut tally = Tally::default();
+        for step in suite.steps {
+            match step {
+                Step::Check(..) | Step::ProductCheck(..) if !self.filter.is_empty() => {}
+                Step::Check(name, check) | Step::ProductCheck(name, check) => match check() {
+                    Ok(()) => tally.passed += 1,
+                    Err(failure) => tally.fail(format!("{}: {name}: {failure}", suite.name)),
+                },
+                Step::Tests(selection) => tally.add(self.run_tests(suite, selection, form)),
             }
-            None => (stage::cargo(&["test", "--profile", profile]), "RUST_TEST_THREADS"),
-        };
-        if selection.is_alone {
-            command.env(threads, "1");
-        } else if std::env::var_os(threads).is_none() {
-            // End-to-end tests mostly wait.
-            let cores = std::thread::available_parallelism().map_or(1, usize::from);
-            command.env(threads, (cores + 2).to_string());
         }
-        command
+        if tally.passed + tally.failed == 0 {
+            tally.fail(format!("{}: no test matches `{}`", suite.name, self.filter.join(" ")));
+        }
+        tally
     }
 
-    fn run_and_count(&mut self, command: &mut Command) -> Result<(), Failure> {
-        if self.nextest.is_none() {
-            return stage::run_reading(command, &mut |line| {
-                println!("{line}");
-                self.tally.read_libtest(line);
-            });
+    fn run_tests(&self, suite: &Suite, selection: &Selection, form: Form) -> Tally {
+        let mut tally = Tally::default();
+        let result = match &self.nextest {
+            Some(nextest) => self.run_nextest(nextest, suite, selection, form, &mut tally),
+            None => self.run_libtest(suite, selection, form, &mut tally),
+        };
+        match result {
+            Err(failure) if tally.failed == 0 => tally.fail(format!("{}: tests: {failure}", suite.name)),
+            Ok(()) if tally.passed == 0 && self.filter.is_empty() => {
+                tally.fail(format!("{}: a step has no tests", suite.name));
+            }
+            Ok(()) | Err(_) => {}
         }
-        let results = crate::repository().join(NEXTEST_RESULTS);
-        if results.exists() {
-            let failed = |source| Failure::Disk { action: "remove", path: results.display().to_string(), source };
-            fs::remove_file(&results).map_err(failed)?;
-        }
-        let ran = stage::run(command);
-        // There is no file when the build failed.
-        self.tally.read_junit(&fs::read_to_string(&results).unwrap_or_default());
-        ran
+        tally
+    }
+
+    fn run_libtest(&self, suite: &Suite, selection: &Selection, form: Form, tally: &mut Tally) -> Result<(), Failure> {
+        let mut command = stage::cargo(&["test", "--locked", "--no-fail-fast"]);
+        command.args(builds::program_arguments(selection.programs, &self.optimised_crates));
+        command.arg("--").args(selection.filter(suite, &self.filter));
+        set_environment(&mut command, selection, form, "RUST_TEST_THREADS");
+        stage::run_reading(&mut command, &mut |line| {
+            println!("{line}");
+            tally.read_libtest(line);
+        })
+    }
+
+    fn run_nextest(
+        &self,
+        nextest: &Path,
+        suite: &Suite,
+        selection: &Selection,
+        form: Form,
+        tally: &mut Tally,
+    ) -> Result<(), Failure> {
+        // nextest writes its results into a folder named after its profile, so each step gets a profile of its own.
+        let profile = format!("{}-{}", suite.name, selection.programs.name());
+        let config = run_folder().join(format!("{profile}.toml"));
+        files::write(&config, &profile_config(&profile, form))?;
+        let results = crate::repository().join("target/nextest").join(&profile).join("junit.xml");
+        files::remove(&results)?;
+
+        let mut command = files::program(nextest);
+        command.args(["nextest", "run", "--retries=0", "--no-fail-fast", "--no-tests=pass", "--profile", &profile]);
+        command.arg(format!("--tool-config-file=xtask:{}", config.display()));
+        command.arg("--cargo-metadata").arg(run_folder().join("metadata.json"));
+        command.arg("--binaries-metadata").arg(program_list(selection.programs));
+        command.arg("--").args(selection.filter(suite, &self.filter));
+        set_environment(&mut command, selection, form, "NEXTEST_TEST_THREADS");
+        let result = if suite.load == Load::Machine {
+            stage::run_quietly(&mut command, "cargo nextest")
+        } else {
+            run_and_print_at_once(&mut command, suite, &run_folder().join(format!("{profile}.log")))
+        };
+        // There is no file when nextest could not start the tests.
+        tally.read_junit(&fs::read_to_string(&results).unwrap_or_default());
+        result
     }
 }
 
-/// Keeps tests, and the programs that they start, from using the caller's proxy.
-fn remove_proxy_variables(command: &mut Command) -> Result<(), Failure> {
-    let variables = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
-    if variables.iter().any(|name| std::env::var_os(name).is_some()) {
-        // The command also builds the tests, and could not download their dependencies.
-        stage::run(&mut stage::cargo(&["fetch", "--locked"]))?;
-    }
-    for name in variables.into_iter().chain(["NO_PROXY", "no_proxy"]) {
+/// The number of cores that this process may use.
+pub(crate) fn core_count() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+fn profile_config(profile: &str, form: Form) -> String {
+    // Only a test that hangs reaches these limits: 15 minutes, or four hours in the long form.
+    let period = if form == Form::Long { "48m" } else { "3m" };
+    format!(
+        "[profile.{profile}]\n\
+         slow-timeout = {{ period = \"{period}\", terminate-after = 5 }}\n\
+         junit = {{ path = \"junit.xml\", store-failure-output = false }}\n"
+    )
+}
+
+/// Keeps the output of a suite in one piece, although other suites print meanwhile.
+fn run_and_print_at_once(command: &mut Command, suite: &Suite, log: &Path) -> Result<(), Failure> {
+    let file = files::create(log)?;
+    let failed = |source| Failure::Disk { action: "write", path: log.display().to_string(), source };
+    command.stderr(file.try_clone().map_err(failed)?).stdout(file);
+    let result = stage::run_quietly(command, "cargo nextest");
+    print!("\n-- the tests of {}:\n{}", suite.name, files::read(log)?);
+    result
+}
+
+fn set_environment(command: &mut Command, selection: &Selection, form: Form, threads_variable: &str) {
+    ready::add_unpacked_programs(command);
+    // Tests, and the programs that they start, must not use the caller's proxy.
+    for name in PROXY_VARIABLES {
         command.env_remove(name);
     }
-    Ok(())
+    if let Some(profile) = selection.binary {
+        command.env("OUTRIGGER_BIN", profile.binary());
+    }
+    match selection.parallelism {
+        Parallelism::Fixed(count) => {
+            command.env(threads_variable, count.to_string());
+        }
+        Parallelism::CoresPlus(more) => set_unless_given(command, threads_variable, &(core_count() + more).to_string()),
+    }
+    match form {
+        Form::Short => set_unless_given(command, RANDOM_SEED, "1"),
+        Form::Long => {
+            for (name, value) in LONG_FORM_VARIABLES {
+                set_unless_given(command, name, value);
+            }
+        }
+    }
 }
+
+fn set_unless_given(command: &mut Command, name: &str, value: &str) {
+    if std::env::var_os(name).is_none() {
+        command.env(name, value);
+    }
+}
+
+/// Holds the lists of programs, and the output of suites that ran beside others.
+fn run_folder() -> PathBuf {
+    stage::target_folder().join("test-runs")
+}
+
+fn program_list(programs: Programs) -> PathBuf {
+    run_folder().join(format!("{}.json", programs.name()))
+}
+
+#[cfg(test)]
+mod tests;

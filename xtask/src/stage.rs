@@ -34,8 +34,13 @@ pub(crate) fn cargo(arguments: &[&str]) -> Command {
 pub(crate) fn run(command: &mut Command) -> Result<(), Failure> {
     let what = words(command);
     println!("$ {what}");
-    let status = command.status().map_err(|source| Failure::Start { program: what.clone(), source })?;
-    if status.success() { Ok(()) } else { Err(Failure::Exit { what, code: status.code() }) }
+    run_quietly(command, &what)
+}
+
+/// Like [`run`], without printing the command. A failure calls it `what`.
+pub(crate) fn run_quietly(command: &mut Command, what: &str) -> Result<(), Failure> {
+    let status = command.status().map_err(|source| Failure::Start { program: what.to_string(), source })?;
+    if status.success() { Ok(()) } else { Err(Failure::Exit { what: what.to_string(), code: status.code() }) }
 }
 
 /// Runs to the end and hands over each line of stdout; stderr goes where ours goes.

@@ -1,191 +1,225 @@
-//! The test suites: what each runs, what it needs, and which changes call for it.
+//! The test suites: what each runs, what it needs, and how long it may take.
 //!
-//! A test is in the suite NAME when its path has a module `suite_NAME`, and in `default` when it has none.
+//! A test is in the suite NAME when its path has a module `suite_NAME`, and in `default` when it has none. The files that a
+//! suite depends on are not listed here: [`crate::inputs`] derives them from the crate graph and from the tests' sources.
 //!
 //! Start at [`SUITES`].
 
 mod needs;
 
+use std::time::Duration;
+
+use crate::builds::{self, Profile};
 use crate::failure::Failure;
 use crate::ready::{LABELLED_INCIDENTS, Need, PROMQL_SCRIPTS};
-use crate::runner::{Profile, SUITE_PREFIX, Selection};
 use crate::{book, page, release, stage, tidy};
 use needs::*;
 
+/// A test belongs to the suite NAME when its path has a module `suite_NAME`.
+pub(crate) const SUITE_PREFIX: &str = "suite_";
 /// The suite that runs when none is named.
 pub(crate) const DEFAULT: &str = "default";
+/// The suite that also tries all cases of the costly property tests.
+pub(crate) const PROOFS: &str = "proofs";
 
 /// A named group of tests and checks.
 pub(crate) struct Suite {
     pub(crate) name: &'static str,
     pub(crate) summary: &'static str,
-    /// CI runs the suite when a file changes whose path starts with one of these.
-    pub(crate) folders: &'static [&'static str],
+    pub(crate) tier: Tier,
+    /// The time that its short form may take on two idle cores, after the builds.
+    pub(crate) budget: Duration,
+    /// The time that its needs take to install on a new machine.
+    pub(crate) installation: Duration,
+    pub(crate) load: Load,
+    /// The crates that it is about. A change close to them in the crate graph calls for this suite before others.
+    pub(crate) subjects: &'static [&'static str],
     pub(crate) needs: &'static [Need],
     pub(crate) steps: &'static [Step],
 }
 
+/// Which commands choose a suite that is not named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tier {
+    /// `durability`, `--all` and `nightly`.
+    Durability,
+    /// `--all` and `nightly`.
+    All,
+    /// Only `nightly`.
+    Nightly,
+}
+
+/// How much of the processor a suite uses. Suites run side by side while their loads fit the machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Load {
+    /// Its tests mostly wait, and use up to half a core.
+    HalfCore,
+    OneCore,
+    /// It keeps every core busy, or measures time. No other suite runs beside it.
+    Machine,
+}
+
+/// The short or the long form of random series. Tests read it from the variable `OUTRIGGER_SOAK`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Form {
+    Short,
+    Long,
+}
+
 /// One part of a suite.
 pub(crate) enum Step {
-    /// A named check, which counts as one test.
+    /// A named check of the whole repository, which counts as one test.
     Check(&'static str, fn() -> Result<(), Failure>),
-    /// Test programs, and which of their tests run.
-    Tests(Selection, Tests),
+    /// A named check that depends only on the release binary and its sources.
+    ProductCheck(&'static str, fn() -> Result<(), Failure>),
+    Tests(Selection),
 }
 
-/// Which tests of a program run.
-#[derive(Clone, Copy)]
-pub(crate) enum Tests {
-    /// Those below the suite's module.
-    OfSuite,
-    /// Those too that are in no named suite. In an optimised build, the default tests try all their random cases.
-    DefaultAndOfSuite,
+/// Which tests to run, and how.
+#[derive(Debug, Clone, Copy, Hash)]
+pub(crate) struct Selection {
+    pub(crate) programs: Programs,
+    /// The build of `outrigger` that the tests start; `None` when they start none.
+    pub(crate) binary: Option<Profile>,
+    pub(crate) parallelism: Parallelism,
+    /// Whether the tests that are in no named suite run too.
+    pub(crate) has_default_tests: bool,
 }
 
-/// Every test program, unoptimised.
-const ALL_DEV: Selection = Selection {
-    programs: &["--workspace", "--tests"],
-    profile: Profile::Dev,
-    binary: Some(Profile::Dev),
-    is_alone: false,
-};
+/// The test programs that hold the tests of a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Programs {
+    /// The program of the end-to-end tests, from the dev build.
+    EndToEnd,
+    /// Every test program of the dev build.
+    All,
+    /// The unit tests of the release build, for the crates that have tests of this suite.
+    Optimised,
+}
+
+/// How many tests of a step run at once.
+#[derive(Debug, Clone, Copy, Hash)]
+pub(crate) enum Parallelism {
+    Fixed(usize),
+    /// One for each core, and this many more for the tests that wait.
+    CoresPlus(usize),
+}
+
 /// The end-to-end tests, against the binary of `cargo run --release`.
-const E2E: Selection =
-    Selection { programs: &["--workspace", "--test", "e2e"], binary: Some(Profile::Release), ..ALL_DEV };
-/// The end-to-end tests that start brokers. Brokers that start together keep each other from answering in time.
-const E2E_WITH_KAFKA: Selection = Selection { binary: Some(Profile::DevWithKafka), is_alone: true, ..E2E };
-/// The optimised unit tests of the crates that have long proofs or limits. With `outrigger`, outside crates keep the features
-/// of the release build and are not compiled again.
-const OPTIMISED_UNITS: Selection = Selection {
-    programs: &[
-        "--lib",
-        "-poutrigger",
-        "-pwal",
-        "-pservice",
-        "-ptext-index",
-        "-pengine",
-        "-pcodecs",
-        "-pscraper",
-        "-ppromql",
-        "-precord-store",
-        "-pmetric-store",
-        "-pfilter",
-        "-pexecutor",
-        "-pinsights",
-        "-pcollector",
-        "-pcache-scripts",
-        "-pqueue-engine",
-    ],
-    profile: Profile::Release,
-    binary: None,
-    is_alone: false,
+const E2E: Selection = Selection {
+    programs: Programs::EndToEnd,
+    binary: Some(Profile::Release),
+    parallelism: Parallelism::CoresPlus(2),
+    has_default_tests: false,
+};
+/// The end-to-end tests against the binary of the dev build, which is the one with Kafka.
+const E2E_WITH_DEV_BINARY: Selection = Selection { binary: Some(Profile::Dev), ..E2E };
+const UNITS: Selection = Selection { programs: Programs::All, binary: None, ..E2E };
+const OPTIMISED_UNITS: Selection = Selection { programs: Programs::Optimised, ..UNITS };
+
+/// The values that most suites share.
+const USUAL: Suite = Suite {
+    name: "",
+    summary: "",
+    tier: Tier::All,
+    budget: Duration::ZERO,
+    installation: Duration::ZERO,
+    load: Load::Machine,
+    subjects: &[],
+    needs: &[],
+    steps: &[Step::Tests(E2E)],
 };
 
-/// All suites, in the order in which they run.
+const fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+const fn at_once(count: usize, selection: Selection) -> Step {
+    Step::Tests(Selection { parallelism: Parallelism::Fixed(count), ..selection })
+}
+
+/// All suites, in the order in which they start: durability first, and the suites that can overlap last.
 pub(crate) const SUITES: &[Suite] = &[
+    Suite {
+        name: PROOFS,
+        summary: "crash proofs, long proofs, and property tests with all their cases",
+        tier: Tier::Durability,
+        budget: seconds(480),
+        // In an optimised build, the default tests try all their random cases.
+        steps: &[Step::Tests(Selection { has_default_tests: true, ..OPTIMISED_UNITS }), Step::Tests(E2E)],
+        ..USUAL
+    },
+    Suite {
+        name: "faults",
+        summary: "system calls that fail, and data of earlier versions",
+        tier: Tier::Durability,
+        budget: seconds(90),
+        installation: seconds(20),
+        load: Load::OneCore,
+        subjects: &["wal", "engine"],
+        needs: &[PTRACE, CURL, STRACE, FAKETIME, REDIS, IP],
+        ..USUAL
+    },
+    Suite {
+        name: "power-cut",
+        summary: "power cuts and full disks, on loop devices",
+        tier: Tier::Durability,
+        budget: seconds(90),
+        installation: seconds(10),
+        load: Load::OneCore,
+        subjects: &["wal", "engine"],
+        needs: &[LOOP_DEVICES, STRACE, XFS, EXT4],
+        ..USUAL
+    },
     Suite {
         name: DEFAULT,
         summary: "format, tidy, unit tests, short crash proofs, and end-to-end tests that need only our binary",
-        folders: &[],
-        needs: &[],
+        budget: seconds(250),
         steps: &[
             Step::Check("format", format),
             Step::Check("tidy", tidy::run),
-            Step::Tests(ALL_DEV, Tests::DefaultAndOfSuite),
+            Step::Tests(Selection {
+                programs: Programs::All,
+                binary: Some(Profile::Dev),
+                parallelism: Parallelism::CoresPlus(4),
+                has_default_tests: true,
+            }),
         ],
+        ..USUAL
     },
     Suite {
         name: "clippy",
         summary: "lints of code and tests",
-        folders: &[],
-        needs: &[],
+        budget: seconds(300),
         steps: &[Step::Check("clippy", clippy)],
+        ..USUAL
     },
     Suite {
-        name: "dependencies",
-        summary: "banned crates, licences and sources, with cargo-deny",
-        folders: &["Cargo.lock", "deny.toml"],
-        needs: &[MICROMAMBA, Need::Tools(release::install_deny, "cargo-deny")],
-        steps: &[Step::Check("cargo-deny", release::check_dependencies)],
-    },
-    Suite {
-        name: "macos",
-        summary: "code and tests compile for macOS; nothing is linked or run",
-        folders: &["base/service/src/platform", "base/basics/src/os_disk"],
-        needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
-        steps: &[Step::Check("macos", release::check_macos)],
-    },
-    Suite {
-        name: "promql",
-        summary: "the 2,214 cases of Prometheus' own test scripts",
-        folders: &["collector/query/promql/", "docs/reference/promql.md"],
-        needs: &[Need::Data(PROMQL_SCRIPTS)],
-        steps: &[Step::Tests(
-            Selection { programs: &["-p", "promql", "--features", "suites"], binary: None, ..ALL_DEV },
-            Tests::OfSuite,
-        )],
-    },
-    Suite {
-        name: "packaging",
-        summary: "the tools of a release, the generated manifests, and the workflows",
-        folders: &["packaging/", "kubernetes/", ".github/", "xtask/src/release"],
-        needs: &[LINUX, MICROMAMBA, GIT, HELM],
-        steps: &[Step::Tests(
-            Selection { programs: &["-p", "xtask", "--features", "suites"], binary: None, ..ALL_DEV },
-            Tests::OfSuite,
-        )],
-    },
-    Suite {
-        name: "redis",
-        summary: "the cache-proxy with Redis, Valkey, real clients and job queues",
-        folders: &["cache-proxy/", "tests/e2e/cache", "tests/real-input/cache/"],
-        needs: &[MICROMAMBA, Need::Node, PYTHON, OPENSSL, SIDEKIQ, REDIS, CACHE_CLIENTS],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        name: "limits",
+        summary: "limits on time, memory and stack; one test at a time",
+        budget: seconds(360),
+        installation: seconds(60),
+        subjects: &["service", "allocator", "receivers", "scheduler", "cache-proxy"],
+        needs: &[LINUX, MICROMAMBA, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
+        steps: &[at_once(1, OPTIMISED_UNITS), at_once(1, E2E)],
+        ..USUAL
     },
     Suite {
         name: "clickhouse",
         summary: "collectors on ClickHouse: equal results on three shards, kills and cuts, shared alerts, deletes, and a move",
-        folders: &[
-            "collector/storage/clickhouse-store/",
-            "collector/ingest/clickhouse-writer/",
-            "collector/query/executor/src/scan",
-            "collector/query/filter/",
-            "collector/src/clickhouse",
-            "collector/src/share",
-            "collector/storage/metric-store/src/external",
-            "collector/storage/live-series/src/calls",
-            "collector/alerting/alerts/src/runner/lea",
-            "tests/e2e/suite_clickhouse",
-            "tests/real-input/clickhouse/",
-        ],
+        budget: seconds(420),
+        installation: seconds(30),
+        subjects: &["clickhouse-store", "clickhouse-writer", "executor", "collector"],
         needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE, Need::Data(PROMQL_SCRIPTS), Need::Data(LABELLED_INCIDENTS)],
-        // Servers that start together keep each other from answering in time.
-        steps: &[Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite)],
-    },
-    Suite {
-        name: "rabbitmq",
-        summary: "the queue-bridge's import from RabbitMQ and export to it",
-        folders: &[
-            "queue-bridge/queue-rabbitmq/",
-            "queue-bridge/src/tests/suite_rabbitmq",
-            "tests/real-input/queue/",
-            "base/testkit/src/rabbitmq",
-        ],
-        needs: &[MICROMAMBA, PYTHON, RABBITMQ, QUEUE_CLIENTS],
-        // Brokers that start together keep each other from answering in time.
-        steps: &[Step::Tests(
-            Selection {
-                programs: &["--workspace", "--lib", "--features", "queue-bridge/suites"],
-                is_alone: true,
-                ..ALL_DEV
-            },
-            Tests::OfSuite,
-        )],
+        steps: &[at_once(3, E2E)],
+        ..USUAL
     },
     Suite {
         name: "brokers",
         summary: "RabbitMQ and Kafka as backends: the contract, replicas, outages, native and generated clients",
-        folders: &["queue-bridge/", "tests/e2e/queue/", "tests/real-input/queue/", "base/testkit/src/kafka"],
+        budget: seconds(300),
+        installation: seconds(240),
+        subjects: &["queue-bridge", "queue-broker", "queue-kafka", "queue-rabbitmq"],
         needs: &[
             LINUX,
             MICROMAMBA,
@@ -195,46 +229,120 @@ pub(crate) const SUITES: &[Suite] = &[
             OPENSSL,
             JAVA,
             MAVEN,
-            MAKE,
-            CXX,
-            PKG_CONFIG,
-            OPENSSL_HEADERS,
-            ZLIB_HEADERS,
+            Need::KafkaClient(LIBRDKAFKA),
             QUEUE_CLIENTS,
             KAFKA,
             NATIVE_CLIENTS,
             SHOP,
         ],
-        steps: &[Step::Check("clippy", clippy_with_kafka), Step::Tests(E2E_WITH_KAFKA, Tests::OfSuite)],
+        steps: &[at_once(3, E2E_WITH_DEV_BINARY)],
+        ..USUAL
+    },
+    Suite {
+        name: "failover",
+        summary: "random faults of replicas, consumers and brokers, on three nodes of RabbitMQ and of Kafka",
+        budget: seconds(150),
+        installation: seconds(120),
+        subjects: &["queue-broker", "queue-kafka", "queue-rabbitmq"],
+        needs: &[
+            LINUX,
+            MICROMAMBA,
+            Need::Node,
+            PYTHON,
+            JAVA,
+            MAVEN,
+            Need::KafkaClient(LIBRDKAFKA),
+            QUEUE_CLIENTS,
+            KAFKA,
+            REAL_SENDERS,
+        ],
+        steps: &[at_once(2, E2E_WITH_DEV_BINARY)],
+        ..USUAL
+    },
+    Suite {
+        name: "browser",
+        summary: "the web UI: types, unit tests, the committed build, and Chromium",
+        budget: seconds(300),
+        installation: seconds(90),
+        subjects: &["ui", "api", "sign-in"],
+        needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, NGINX, WEB_PACKAGES],
+        steps: &[Step::ProductCheck("web UI", page::check), Step::Tests(E2E)],
+        ..USUAL
     },
     Suite {
         name: "sdks",
         summary: "real SDKs, Envoy, MCP clients, DuckDB, and examples/shop",
-        folders: &[
-            "collector/ingest/receivers/",
-            "collector/codecs/",
-            "collector/web/mcp/",
-            "examples/",
-            "tests/real-input/",
-            "tests/e2e/encrypted",
-            "tests/e2e/outside_readers",
-            "tests/e2e/real_input",
-            "tests/e2e/shop",
-            "tests/e2e/sql_views",
-            "collector/storage/record-store/src/sql_view",
-        ],
+        budget: seconds(150),
+        installation: seconds(150),
+        subjects: &["receivers", "codecs", "mcp"],
         needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        ..USUAL
+    },
+    Suite {
+        name: "redis",
+        summary: "the cache-proxy with Redis, Valkey, real clients and job queues",
+        budget: seconds(80),
+        installation: seconds(90),
+        subjects: &["cache-proxy", "cache-engine", "cache-scripts", "resp"],
+        needs: &[MICROMAMBA, Need::Node, PYTHON, OPENSSL, SIDEKIQ, REDIS, CACHE_CLIENTS],
+        ..USUAL
+    },
+    Suite {
+        name: "outages",
+        summary: "findings, notifications and the web UI for overlapping faults in Django, Celery, PostgreSQL and Express",
+        budget: seconds(180),
+        installation: seconds(120),
+        subjects: &["insights", "alerts"],
+        needs: &[LINUX, Need::Node, PYTHON, POSTGRESQL, LIBRARY, CHROMIUM, KOREAN_FONTS, WEB_PACKAGES],
+        ..USUAL
+    },
+    Suite {
+        name: "incidents",
+        summary: "the accuracy of findings on 46 published faults, and their false alarms",
+        budget: seconds(180),
+        load: Load::OneCore,
+        subjects: &["insights"],
+        needs: &[PYTHON, Need::Data(LABELLED_INCIDENTS)],
+        ..USUAL
+    },
+    Suite {
+        name: "network",
+        summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
+        budget: seconds(180),
+        installation: seconds(10),
+        load: Load::HalfCore,
+        subjects: &["bucket", "replication", "forwarder"],
+        needs: &[NAMESPACES, PYTHON, CURL, OPENSSL, REDIS, FAKETIME, IP, Need::InLongForm(&[OBJECT_STORES])],
+        ..USUAL
+    },
+    Suite {
+        name: "prometheus",
+        summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
+        budget: seconds(120),
+        installation: seconds(90),
+        load: Load::HalfCore,
+        subjects: &["alerts", "rules", "live-series", "grafana-apis"],
+        needs: &[LINUX, Need::Node, PYTHON, PROMETHEUS, ALERTMANAGER, REAL_SENDERS],
+        ..USUAL
+    },
+    Suite {
+        name: "docs",
+        summary: "the documentation site, its links, and the commands of the README and the guides",
+        budget: seconds(120),
+        installation: seconds(30),
+        load: Load::OneCore,
+        subjects: &["outrigger"],
+        needs: &[LINUX, MICROMAMBA, CURL, OPENSSL, REDIS, IP, BOOK],
+        steps: &[Step::Check("site", book::build), Step::Tests(E2E)],
+        ..USUAL
     },
     Suite {
         name: "shippers",
         summary: "rsyslog, syslog-ng, nginx, HAProxy, exporters, and clients of Loki, Elasticsearch and Zipkin",
-        folders: &[
-            "collector/ingest/receivers/",
-            "collector/ingest/scraper/",
-            "collector/codecs/",
-            "tests/real-input/shippers/",
-        ],
+        budget: seconds(60),
+        installation: seconds(90),
+        load: Load::OneCore,
+        subjects: &["receivers", "scraper", "codecs"],
         needs: &[
             LINUX,
             APT,
@@ -249,186 +357,95 @@ pub(crate) const SUITES: &[Suite] = &[
             HAPROXY,
             SHIPPERS,
         ],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "incidents",
-        summary: "the accuracy of findings on 46 published faults, and their false alarms",
-        folders: &["collector/query/insights/src/findings", "tests/real-input/incidents/replay.py"],
-        needs: &[PYTHON, Need::Data(LABELLED_INCIDENTS)],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "outages",
-        summary: "findings, notifications and the web UI for overlapping faults in Django, Celery, PostgreSQL and Express",
-        folders: &["collector/query/insights/src/findings", "tests/real-input/incidents/"],
-        needs: &[
-            LINUX,
-            Need::Node,
-            PYTHON,
-            POSTGRESQL,
-            LIBRARY,
-            CHROMIUM,
-            KOREAN_FONTS,
-            Need::Tools(page::install, "the web UI's npm packages"),
-        ],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "prometheus",
-        summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
-        folders: &[
-            "base/go-template/",
-            "collector/alerting/",
-            "collector/storage/live-series/",
-            "collector/web/grafana-apis/src/prometheus",
-            "dashboards/",
-        ],
-        needs: &[LINUX, Need::Node, PYTHON, PROMETHEUS, ALERTMANAGER, REAL_SENDERS],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "compose",
-        summary: "docker-compose.yml and its configurations; no container is run",
-        folders: &["docker-compose.yml", "docker/", "Dockerfile", ".dockerignore"],
-        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, RABBITMQ, CACHE_CLIENTS, QUEUE_CLIENTS],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "containers",
-        summary: "builds the Dockerfile, and runs the image alone and under Compose; this suite has never been run",
-        // CI does not run it until it has passed once.
-        folders: &[],
-        needs: &[DOCKER],
-        steps: &[Step::Check("image", build_image), Step::Tests(E2E, Tests::OfSuite)],
+        ..USUAL
     },
     Suite {
         name: "kubernetes",
         summary: "the manifests and the chart, against their schemas and a real API server",
-        folders: &["kubernetes/", "packaging/chart/"],
+        budget: seconds(60),
+        installation: seconds(100),
+        load: Load::OneCore,
         needs: &[LINUX, MICROMAMBA, Need::Node, PYTHON, YAML, HELM, REAL_SENDERS, API_SERVER],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        ..USUAL
     },
     Suite {
         name: "bucket",
-        summary: "a collector and a read-only process on a simulated S3 bucket",
-        folders: &[
-            "collector/scale-out/bucket/",
-            "collector/scale-out/replication/",
-            "collector/src/bucket",
-            "base/testkit/src/s3",
-        ],
-        needs: &[],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        summary: "a collector on a simulated S3 bucket",
+        budget: seconds(60),
+        load: Load::HalfCore,
+        subjects: &["bucket", "replication"],
+        needs: &[Need::InLongForm(&[OBJECT_STORES])],
+        ..USUAL
+    },
+    Suite {
+        name: "compose",
+        summary: "docker-compose.yml and its configurations; no container is run",
+        budget: seconds(60),
+        installation: seconds(100),
+        load: Load::HalfCore,
+        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, RABBITMQ, CACHE_CLIENTS, QUEUE_CLIENTS],
+        ..USUAL
     },
     Suite {
         name: "proxy",
         summary: "outgoing requests through tinyproxy",
-        folders: &["base/service/src/http_client", "queue-bridge/src/webhook", "tests/e2e/proxy"],
+        budget: seconds(20),
+        installation: seconds(10),
+        load: Load::HalfCore,
+        subjects: &["service", "forwarder"],
         needs: &[LINUX, OPENSSL, TINYPROXY, NSS_WRAPPER],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        ..USUAL
     },
     Suite {
-        name: "faults",
-        summary: "system calls that fail, and data of earlier versions",
-        folders: &["base/wal/", "base/basics/", "tests/formats/", "tests/e2e/syscall_faults"],
-        needs: &[PTRACE, CURL, STRACE, FAKETIME, REDIS, IP],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        name: "promql",
+        summary: "the 2,214 cases of Prometheus' own test scripts",
+        budget: seconds(15),
+        load: Load::OneCore,
+        subjects: &["promql"],
+        needs: &[Need::Data(PROMQL_SCRIPTS)],
+        steps: &[Step::Tests(UNITS)],
+        ..USUAL
     },
     Suite {
-        name: "power-cut",
-        summary: "power cuts and full disks, on loop devices",
-        folders: &["base/wal/", "base/basics/", "tests/e2e/power_cut", "tests/e2e/disk_full"],
-        needs: &[LOOP_DEVICES, STRACE, XFS, EXT4],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        name: "packaging",
+        summary: "the tools of a release, the generated manifests, and the workflows",
+        budget: seconds(15),
+        installation: seconds(20),
+        load: Load::HalfCore,
+        needs: &[LINUX, MICROMAMBA, GIT, HELM],
+        steps: &[Step::Tests(UNITS)],
+        ..USUAL
     },
     Suite {
-        name: "docs",
-        summary: "the documentation site, its links, and the commands of the README and the guides",
-        folders: &["README", "book.toml", "docs/", "outrigger/src/"],
-        needs: &[LINUX, MICROMAMBA, CURL, OPENSSL, REDIS, IP, BOOK],
-        steps: &[Step::Check("site", book::build), Step::Tests(E2E, Tests::OfSuite)],
+        name: "dependencies",
+        summary: "banned crates, licences and sources, with cargo-deny",
+        budget: seconds(15),
+        installation: seconds(15),
+        load: Load::HalfCore,
+        needs: &[MICROMAMBA, Need::Tools(release::install_deny, "cargo-deny")],
+        steps: &[Step::Check("cargo-deny", release::check_dependencies)],
+        ..USUAL
     },
     Suite {
-        name: "network",
-        summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
-        folders: &["collector/scale-out/bucket/", "collector/scale-out/replication/", "docs/"],
-        needs: &[NAMESPACES, PYTHON, CURL, OPENSSL, REDIS, FAKETIME, IP],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        name: "containers",
+        summary: "builds the Dockerfile, and runs the image alone and under Compose; this suite has never been run",
+        // An estimate. Nearly all of it is the build of the image.
+        budget: seconds(2_400),
+        needs: &[DOCKER],
+        // The tests need a binary of their own only to make tokens.
+        steps: &[Step::Check("image", build_image), Step::Tests(E2E_WITH_DEV_BINARY)],
+        ..USUAL
     },
     Suite {
-        name: "browser",
-        summary: "the web UI: types, unit tests, the committed build, and Chromium",
-        folders: &["collector/web/ui/", "collector/web/api", "collector/web/sign-in/"],
-        needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, NGINX, Need::Tools(page::install, "the web UI's npm packages")],
-        steps: &[Step::Check("web UI", page::check), Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "proofs",
-        summary: "long proofs, and property tests with all their cases",
-        folders: &[
-            "base/wal/",
-            "collector/src/",
-            "collector/alerting/alerts/",
-            "collector/ingest/maintenance/",
-            "collector/storage/text-index/",
-            "collector/storage/engine/",
-            "collector/codecs/",
-            "collector/storage/record-store/",
-            "collector/storage/metric-store/",
-            "collector/ingest/pipeline/",
-            "collector/query/filter/",
-            "collector/query/executor/",
-            "collector/query/insights/",
-            "queue-bridge/queue-engine/",
-        ],
-        needs: &[],
-        steps: &[Step::Tests(OPTIMISED_UNITS, Tests::DefaultAndOfSuite), Step::Tests(E2E, Tests::OfSuite)],
-    },
-    Suite {
-        name: "limits",
-        summary: "limits on time, memory and stack; one test at a time",
-        folders: &[
-            "base/service/",
-            "outrigger/allocator/",
-            "collector/src/",
-            "collector/alerting/alerts/",
-            "collector/ingest/maintenance/",
-            "collector/codecs/",
-            "collector/query/promql/",
-            "collector/query/executor/",
-            "cache-proxy/src/",
-            "cache-proxy/cache-scripts/",
-            "outrigger/src/send_command",
-            "tests/e2e/neighbours",
-        ],
-        needs: &[LINUX, MICROMAMBA, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
-        steps: &[
-            Step::Tests(Selection { is_alone: true, ..OPTIMISED_UNITS }, Tests::OfSuite),
-            Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite),
-        ],
-    },
-    Suite {
-        name: "failover",
-        summary: "40 random faults of replicas, consumers and brokers, on three nodes of RabbitMQ and of Kafka",
-        folders: &["queue-bridge/queue-broker/", "queue-bridge/queue-kafka/", "queue-bridge/queue-rabbitmq/src/broker"],
-        needs: &[
-            LINUX,
-            MICROMAMBA,
-            Need::Node,
-            PYTHON,
-            JAVA,
-            MAVEN,
-            MAKE,
-            CXX,
-            PKG_CONFIG,
-            OPENSSL_HEADERS,
-            ZLIB_HEADERS,
-            QUEUE_CLIENTS,
-            KAFKA,
-            REAL_SENDERS,
-        ],
-        steps: &[Step::Tests(E2E_WITH_KAFKA, Tests::OfSuite)],
+        name: "macos",
+        summary: "code and tests compile for macOS; nothing is linked or run",
+        // It compiles every crate once more.
+        tier: Tier::Nightly,
+        budget: seconds(420),
+        installation: seconds(60),
+        needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
+        steps: &[Step::Check("macos", release::check_macos)],
+        ..USUAL
     },
 ];
 
@@ -446,18 +463,49 @@ impl Suite {
         format!("{SUITE_PREFIX}{}", self.name.replace('-', "_"))
     }
 
-    /// Tells whether a changed file calls for this suite: it lies in one of its folders, or holds some of its tests.
-    pub(crate) fn is_affected_by(&self, path: &str, text: &str) -> bool {
-        self.folders.iter().any(|folder| path.starts_with(folder))
-            || (path.ends_with(".rs") && text.contains(&format!("mod {}", self.module())))
+    /// Its index in [`SUITES`].
+    pub(crate) fn position(&self) -> Option<usize> {
+        SUITES.iter().position(|suite| suite.name == self.name)
+    }
+
+    /// The steps that run tests.
+    pub(crate) fn selections(&self) -> impl Iterator<Item = &Selection> {
+        self.steps.iter().filter_map(|step| match step {
+            Step::Tests(selection) => Some(selection),
+            Step::Check(..) | Step::ProductCheck(..) => None,
+        })
+    }
+
+    /// What the suite needs in this form, without the needs that only group others.
+    pub(crate) fn needs_in(&self, form: Form) -> Vec<Need> {
+        let mut needs = Vec::new();
+        for need in self.needs {
+            match *need {
+                Need::InLongForm(_) if form == Form::Short => {}
+                Need::InLongForm(inner) | Need::KafkaClient(inner) => needs.extend(inner),
+                other => needs.push(other),
+            }
+        }
+        needs
     }
 }
 
-impl Tests {
+impl Programs {
+    /// A word for the names of files.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Programs::EndToEnd => "e2e",
+            Programs::All => "all",
+            Programs::Optimised => "optimised",
+        }
+    }
+}
+
+impl Selection {
     /// The arguments that select these tests, for libtest and nextest alike. With `names`, they select the tests of those
     /// names instead, except those of other suites.
-    pub(crate) fn filter(self, suite: &Suite, names: &[String]) -> Vec<String> {
-        if matches!(self, Tests::OfSuite) && names.is_empty() {
+    pub(crate) fn filter(&self, suite: &Suite, names: &[String]) -> Vec<String> {
+        if !self.has_default_tests && names.is_empty() {
             return vec![format!("{}::", suite.module())];
         }
         let others = SUITES.iter().filter(|other| other.name != suite.name);
@@ -472,17 +520,9 @@ fn format() -> Result<(), Failure> {
 }
 
 fn clippy() -> Result<(), Failure> {
-    clippy_with("suites")
-}
-
-/// Apart from the suite `clippy`, because it compiles librdkafka.
-fn clippy_with_kafka() -> Result<(), Failure> {
-    clippy_with("suites,kafka")
-}
-
-fn clippy_with(features: &str) -> Result<(), Failure> {
     require_component("clippy", "clippy")?;
-    let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--features", features]);
+    let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--keep-going"]);
+    command.args(["--features", builds::dev_features()]);
     stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
 }
 

@@ -1,207 +1,212 @@
-//! `cargo xtask test`: runs the default tests, or named suites.
+//! `cargo xtask test`: chooses suites, builds twice, runs them, and reports.
 //!
 //! Always true:
-//! - the needs of all chosen suites are checked before anything is built, and installed before any test runs;
+//! - a suite that was chosen and did not pass fails the command. The one exception is a suite that the machine cannot have,
+//!   such as one that needs a Docker engine, unless it was named. The last lines name every suite that did not run;
+//! - the choice is final before the first test starts, and so are the builds and installations;
 //! - every chosen suite runs, whatever an earlier one found, so one run shows all failures;
-//! - a suite that did not run is never counted. The last lines name it, with the command that runs it;
 //! - nothing waits for a person: programs are started without stdin.
 //!
-//! Start at [`run`]; the suites are in [`suites::SUITES`].
+//! Start at [`run`]; the suites are in [`SUITES`].
+
+mod change;
+mod report;
+mod request;
+mod schedule;
 
 use std::time::{Duration, Instant};
 
+use crate::builds::Builds;
 use crate::failure::Failure;
-use crate::runner::{Runner, Tally};
-use crate::suites::{self, SUITES, Step, Suite};
-use crate::{ready, stage};
+use crate::inputs::Sources;
+use crate::passes::{Fingerprint, Passes};
+use crate::ready::{self, Installer};
+use crate::runner::{self, Runner, Tally};
+use crate::suites::{Form, SUITES, Suite};
+use crate::tidy::Tree;
+use report::{Report, Status};
+pub(crate) use request::Request;
 
-/// How many of the slowest tests are shown.
-const SLOWEST_SHOWN: usize = 10;
-
-/// The arguments of `test`.
-#[derive(Debug, clap::Parser)]
-pub(crate) struct Request {
-    /// Suites that must run. Without any, runs `default`, which needs only Rust and a C compiler
-    #[arg(value_name = "SUITE", value_parser = |name: &str| suites::named(name).map(|suite| suite.name))]
-    named: Vec<&'static str>,
-    /// Run every suite that this machine can run
-    #[arg(long = "all")]
-    is_all: bool,
-    /// Also run the suites whose files have changed since this commit
-    #[arg(long = "changed", value_name = "COMMIT")]
-    changed_since: Option<String>,
-    /// After this many minutes, start only the named suites, and list the others as not run
-    #[arg(long)]
-    minutes: Option<u64>,
-    /// List the suites instead of running them
-    #[arg(long = "list")]
-    is_list: bool,
-    /// Run only the tests whose path contains one of these
-    #[arg(last = true)]
-    filter: Vec<String>,
-}
-
-/// The result of a suite that ran.
-struct Outcome {
-    name: &'static str,
-    took: Duration,
-    is_ok: bool,
-}
-
-/// What the last lines are made from.
-#[derive(Default)]
-struct Report {
-    outcomes: Vec<Outcome>,
-    /// Chosen suites that cannot run here, each with what it needs.
-    unavailable: Vec<(&'static str, String)>,
+/// A suite that is going to run.
+struct Job {
+    suite: &'static Suite,
+    fingerprint: Fingerprint,
 }
 
 /// Runs the chosen suites.
 pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     let started = Instant::now();
-    let mut chosen = request.chosen()?;
     if request.is_list {
-        list(&chosen);
+        list(&request.chosen(), request.form());
         return Ok(());
     }
-    let mut report = Report::default();
-    for suite in &chosen {
-        let Some(missing) = ready::missing(suite.needs) else { continue };
-        if request.named.contains(&suite.name) {
-            return Err(Failure::Refused(format!("not run: the suite `{}` needs {missing}", suite.name)));
-        }
-        report.unavailable.push((suite.name, missing));
+    let sources = Sources::new(Tree::read(&crate::repository())?);
+    let passes = Passes::new(&sources)?;
+    let mut report = Report::new(request.form());
+    let mut jobs = Vec::new();
+    for suite in request.chosen() {
+        jobs.extend(admit(suite, request, &passes, &mut report)?);
     }
-    chosen.retain(|suite| report.unavailable.iter().all(|(name, _)| *name != suite.name));
-    // A single suite has little to wait for, and shows the progress of its builds.
-    let steps = chosen.iter().filter(|_| chosen.len() > 1).flat_map(|suite| suite.steps);
-    let selections =
-        steps.filter_map(|step| if let Step::Tests(selection, _) = step { Some(*selection) } else { None });
-    let mut runner = Runner::new(selections.collect());
-    let installed: Vec<_> = chosen.iter().map(|suite| ready::install(suite.needs)).collect();
-    for (suite, installed) in chosen.into_iter().zip(installed) {
-        if !request.may_start(suite.name, started.elapsed()) {
-            report.unavailable.push((suite.name, "more time than --minutes allows".to_string()));
-            continue;
-        }
-        println!("\n== {}: {}", suite.name, suite.summary);
-        let begun = Instant::now();
-        let is_ok = run_suite(suite, installed, &request.filter, &mut runner);
-        report.outcomes.push(Outcome { name: suite.name, took: begun.elapsed(), is_ok });
+    let mut candidates = Vec::new();
+    for suite in change::affected_suites(request, &sources)? {
+        candidates.extend(admit(suite, request, &passes, &mut report)?);
     }
-    let is_ok = report.outcomes.iter().all(|outcome| outcome.is_ok);
-    println!("\n{}", report.text(&runner.tally));
-    if is_ok { Ok(()) } else { Err(Failure::Reported) }
+
+    let mut installer = Installer::default();
+    if !request.is_build_only {
+        jobs = install(jobs, request.form(), &mut installer, &mut report);
+    }
+    let suites: Vec<&Suite> = jobs.iter().chain(&candidates).map(|job| job.suite).collect();
+    let builds = Builds::new(&suites, &sources);
+    installer.install(&builds.needs)?;
+    builds.run()?;
+    if request.is_build_only {
+        return Ok(());
+    }
+    // The builds vary most between machines, so the time for further suites is known only now.
+    let time_left = request.time_limit().map(|limit| limit.saturating_sub(started.elapsed()));
+    let further = choose_further(&jobs, candidates, time_left, &mut report);
+    jobs.extend(install(further, request.form(), &mut installer, &mut report));
+    jobs.sort_by_key(|job| job.suite.position());
+    let runner = Runner::new(&builds, &request.filter)?;
+    report.preparation = started.elapsed();
+
+    run_jobs(&jobs, &runner, request, &mut report);
+    report.total = started.elapsed();
+    println!("\n{}", report.text());
+    if report.is_success() { Ok(()) } else { Err(Failure::Reported) }
 }
 
-/// A check counts as one test, and so does a failure that no test accounts for, such as that of a build.
-fn run_suite(suite: &Suite, installed: Result<(), Failure>, filter: &[String], runner: &mut Runner) -> bool {
-    let failed_before = runner.tally.failed;
-    if let Err(failure) = installed {
-        runner.tally.fail(format!("{}: installation: {failure}", suite.name));
-        return false;
+/// Fails unless every suite has passed on the present files. A release calls it.
+pub(crate) fn require_every_pass() -> Result<(), Failure> {
+    let sources = Sources::new(Tree::read(&crate::repository())?);
+    let passes = Passes::new(&sources)?;
+    let mut unproven = Vec::new();
+    for suite in SUITES {
+        let forms = [Form::Short, Form::Long];
+        if forms.iter().all(|form| Fingerprint::new(&passes, suite, *form).earlier_pass().is_none()) {
+            unproven.push(suite.name);
+        }
     }
-    let counted = |runner: &Runner| runner.tally.passed + runner.tally.failed;
-    let counted_before = counted(runner);
-    for step in suite.steps {
-        let (failed_before, counted_before) = (runner.tally.failed, counted(runner));
-        let (name, result) = match step {
-            Step::Check(..) if !filter.is_empty() => continue,
-            Step::Check(name, check) => (*name, check().inspect(|()| runner.tally.passed += 1)),
-            Step::Tests(selection, tests) => ("tests", runner.run(*selection, &tests.filter(suite, filter))),
-        };
-        match result {
-            Err(failure) if runner.tally.failed == failed_before => {
-                runner.tally.fail(format!("{}: {name}: {failure}", suite.name));
+    if unproven.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Refused(format!(
+        "a release needs every suite to pass on these files; run `cargo xtask test {}`. \
+         To try only the packaging, pass --allow-untested",
+        unproven.join(" ")
+    )))
+}
+
+/// Returns the suite as a job, or reports why it does not run. Fails at once for a named suite that cannot run.
+fn admit(
+    suite: &'static Suite,
+    request: &Request,
+    passes: &Passes<'_>,
+    report: &mut Report,
+) -> Result<Option<Job>, Failure> {
+    let is_named = request.names(suite);
+    if let Some(missing) = ready::missing(&suite.needs_in(request.form())) {
+        if is_named {
+            return Err(Failure::Refused(format!("not run: the suite `{}` needs {}", suite.name, missing.description)));
+        }
+        report.set(suite, Status::NotRun(missing));
+        return Ok(None);
+    }
+    let fingerprint = Fingerprint::new(passes, suite, request.form());
+    if !is_named
+        && request.resumes()
+        && let Some(took) = fingerprint.earlier_pass()
+    {
+        report.set(suite, Status::PassedEarlier(took));
+        return Ok(None);
+    }
+    Ok(Some(Job { suite, fingerprint }))
+}
+
+/// Installs what the jobs need, and returns those whose installation succeeded.
+fn install(jobs: Vec<Job>, form: Form, installer: &mut Installer, report: &mut Report) -> Vec<Job> {
+    let mut installed = Vec::new();
+    for job in jobs {
+        match installer.install(&job.suite.needs_in(form)) {
+            Ok(()) => installed.push(job),
+            Err(failure) => {
+                report.tally.fail(format!("{}: installation: {failure}", job.suite.name));
+                report.set(job.suite, Status::Failed(Duration::ZERO));
             }
-            Ok(()) if filter.is_empty() && counted(runner) == counted_before => {
-                runner.tally.fail(format!("{}: a step has no tests", suite.name));
-            }
-            Ok(()) | Err(_) => {}
         }
     }
-    if counted(runner) == counted_before {
-        runner.tally.fail(format!("{}: no test matches `{}`", suite.name, filter.join(" ")));
-    }
-    runner.tally.failed == failed_before
+    installed
 }
 
-fn list(chosen: &[&Suite]) {
-    for suite in chosen {
-        println!("{:<11} {}", suite.name, suite.summary);
-        if let Some(missing) = ready::missing(suite.needs) {
-            println!("{:<11} cannot run here: it needs {missing}", "");
-        }
+/// Returns the candidates that fit the time, and reports the others as left to `--all`.
+fn choose_further(jobs: &[Job], candidates: Vec<Job>, time_left: Option<Duration>, report: &mut Report) -> Vec<Job> {
+    let Some(time_left) = time_left else { return candidates };
+    let required: Vec<&Suite> = jobs.iter().map(|job| job.suite).collect();
+    let ranked: Vec<&Suite> = candidates.iter().map(|job| job.suite).collect();
+    let fitting = schedule::fitting(&required, &ranked, time_left, runner::core_count());
+    let (further, left): (Vec<Job>, Vec<Job>) =
+        candidates.into_iter().partition(|job| fitting.contains(&job.suite.name));
+    println!("\n{} minutes are left for the tests", time_left.as_secs() / 60);
+    println!("always run: {}", names(jobs));
+    println!("run because of the change: {}", names(&further));
+    println!("affected by the change, and left to `cargo xtask test --all`: {}", names(&left));
+    for job in left {
+        report.set(job.suite, Status::LeftForAll);
     }
+    further
 }
 
-impl Request {
-    fn may_start(&self, suite: &str, elapsed: Duration) -> bool {
-        suite == suites::DEFAULT
-            || self.named.contains(&suite)
-            || self.minutes.is_none_or(|limit| elapsed.as_secs() / 60 < limit)
-    }
+fn names(jobs: &[Job]) -> String {
+    let names: Vec<&str> = jobs.iter().map(|job| job.suite.name).collect();
+    if names.is_empty() { "none".to_string() } else { names.join(", ") }
+}
 
-    /// The suites to run, in the order of the table.
-    fn chosen(&self) -> Result<Vec<&'static Suite>, Failure> {
-        let has_choice = !self.named.is_empty() || self.changed_since.is_some();
-        let changed = self.changed_since.as_deref().map(changed_files).transpose()?.unwrap_or_default();
-        let is_chosen = |suite: &&Suite| {
-            self.is_all
-                || self.named.contains(&suite.name)
-                || changed.iter().any(|(path, text)| suite.is_affected_by(path, text))
-                || (!has_choice && (self.is_list || suite.name == suites::DEFAULT))
-        };
-        Ok(SUITES.iter().filter(is_chosen).collect())
+fn run_jobs(jobs: &[Job], runner: &Runner, request: &Request, report: &mut Report) {
+    let suites: Vec<&Suite> = jobs.iter().map(|job| job.suite).collect();
+    // Long forms load the machine more than the short ones, for which the loads are stated.
+    let core_count = if runner.can_overlap() && request.form() == Form::Short { runner::core_count() } else { 0 };
+    let results = schedule::run(&suites, core_count, &|index| run_job(&jobs[index], runner, request));
+    for (suite, (status, tally)) in suites.into_iter().zip(results) {
+        report.set(suite, status);
+        report.tally.add(tally);
     }
 }
 
-/// The path and the current text of each file that differs from a commit.
-fn changed_files(commit: &str) -> Result<Vec<(String, String)>, Failure> {
-    let mut files = Vec::new();
-    stage::run_reading(
-        &mut stage::program("git", &["diff", "--name-only", "--no-renames", commit, "--"]),
-        &mut |path| {
-            let text = std::fs::read_to_string(crate::repository().join(path)).unwrap_or_default();
-            files.push((path.to_string(), text));
-        },
-    )?;
-    Ok(files)
+/// Runs one suite, and records its result at once, so that a run that is cut off keeps it.
+fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
+    let suite = job.suite;
+    println!("\n== {}: {}", suite.name, suite.summary);
+    let begun = Instant::now();
+    let mut tally = runner.run_suite(suite, request.form());
+    let took = begun.elapsed();
+    let recorded = if tally.failed > 0 {
+        job.fingerprint.forget()
+    } else if request.filter.is_empty() {
+        record_pass(job, took)
+    } else {
+        Ok(())
+    };
+    if let Err(failure) = recorded {
+        tally.fail(format!("{}: {failure}", suite.name));
+    }
+    let status = if tally.failed == 0 { Status::Passed(took) } else { Status::Failed(took) };
+    println!("== {}", report::suite_line(suite, &status, request.form()));
+    (status, tally)
 }
 
-impl Report {
-    fn text(&self, tally: &Tally) -> String {
-        let mut lines = Vec::new();
-        let mut times: Vec<_> = tally.times.iter().collect();
-        times.sort_by(|a, b| b.0.total_cmp(&a.0));
-        if times.len() > SLOWEST_SHOWN {
-            lines.push("slowest tests:".to_string());
-            lines.extend(times.iter().take(SLOWEST_SHOWN).map(|(seconds, name)| format!("{seconds:>8.1} s  {name}")));
-            lines.push(String::new());
+fn record_pass(job: &Job, took: Duration) -> Result<(), Failure> {
+    if !job.fingerprint.record_pass(took)? {
+        println!("the files of `{}` have changed since the builds began, so the next run repeats it", job.suite.name);
+    }
+    Ok(())
+}
+
+fn list(suites: &[&Suite], form: Form) {
+    for suite in suites {
+        println!("{:<12} {:>4.1} min  {}", suite.name, report::minutes(suite.budget), suite.summary);
+        if let Some(missing) = ready::missing(&suite.needs_in(form)) {
+            println!("{:<22} cannot run here: it needs {}", "", missing.description);
         }
-        for Outcome { name, took, is_ok } in &self.outcomes {
-            let word = if *is_ok { "ok" } else { "FAILED" };
-            lines.push(format!("{name:<11} {word:<6} {:>5.0} s", took.as_secs_f64()));
-        }
-        lines.extend(tally.failures.iter().map(|name| format!("failed: {name}")));
-        for (name, missing) in &self.unavailable {
-            lines.push(format!("not run: `cargo xtask test {name}` needs {missing}"));
-        }
-        let is_left_out = |name: &&str| {
-            self.outcomes.iter().all(|outcome| outcome.name != *name)
-                && self.unavailable.iter().all(|(other, _)| other != name)
-        };
-        let left_out: Vec<&str> = SUITES.iter().map(|suite| suite.name).filter(is_left_out).collect();
-        if !left_out.is_empty() {
-            lines.push(format!("not run: {}", left_out.join(", ")));
-            lines.push(
-                "         run one with `cargo xtask test NAME`, or all with `cargo xtask test --all`".to_string(),
-            );
-        }
-        lines.push(format!("{} passed, {} failed", tally.passed, tally.failed));
-        lines.join("\n")
     }
 }
-
-#[cfg(test)]
-mod tests;

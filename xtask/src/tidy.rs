@@ -18,7 +18,9 @@ mod tree;
 use std::fmt;
 
 use crate::failure::Failure;
-pub(crate) use tree::Tree;
+pub(crate) use manifest::DependencyKind;
+pub(crate) use rust_source::RustFile;
+pub(crate) use tree::{Member, Tree, owner_of};
 
 /// A place that breaks a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,8 +9,12 @@ fn an_old_node_is_named_with_the_version_that_is_needed() {
 }
 
 #[test]
-fn only_unmet_needs_are_missing() {
-    let (met, unmet) = (Need::Machine("a shell", "true"), Need::Machine("a second moon", "false"));
-    assert_eq!(missing(&[met, Need::System("sh", "true"), Need::Script("any.sh", "clients")]), None);
-    assert_eq!(missing(&[met, unmet]).as_deref(), Some("a second moon"));
+fn only_unmet_needs_are_missing_and_a_program_is_never_unobtainable() {
+    let shell = Need::Machine("a shell", "true");
+    let moon = Need::Machine("a second moon", "false");
+    let editor = Need::Program("an editor", "false");
+    assert_eq!(missing(&[shell, Need::System("sh", "true"), Need::Script("any.sh", "clients")]), None);
+    assert_eq!(missing(&[shell, editor]), Some(Missing { description: "an editor".into(), is_unobtainable: false }));
+    let both = Missing { description: "a second moon, and an editor".into(), is_unobtainable: true };
+    assert_eq!(missing(&[editor, moon]), Some(both));
 }

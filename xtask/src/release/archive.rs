@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Program, Release, files, notices};
+use super::{Program, Release, notices};
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage};
 
 pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path) -> Result<PathBuf, Failure> {
     let name = format!("outrigger-{}-linux-{}", release.version, program.architecture.name);

@@ -8,9 +8,9 @@ use std::process::Command;
 
 use super::architecture::Architecture;
 use super::request::NewerGlibc;
-use super::{Program, Release, files, image};
+use super::{Program, Release, image};
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage};
 
 pub(super) const OLDEST_GLIBC: &str = "2.17";
 /// The libraries that are part of glibc, besides its loader.

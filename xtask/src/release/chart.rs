@@ -1,7 +1,8 @@
 //! The package of the Helm chart. It is packed like the archive and then read by helm, so its bytes do not depend on helm.
 
-use super::{Release, files};
+use super::Release;
 use crate::failure::Failure;
+use crate::files;
 
 pub(super) const FOLDER: &str = "packaging/chart/";
 

@@ -4,9 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::files;
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage};
 
 /// A folder with the source.
 #[derive(Clone)]

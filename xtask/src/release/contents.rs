@@ -6,8 +6,9 @@
 use std::path::PathBuf;
 
 use super::architecture::Architecture;
-use super::{Release, binary, files};
+use super::{Release, binary};
 use crate::failure::Failure;
+use crate::files;
 
 /// Cargo treats these as tools of the build, but their C code is linked. Each comes with the crate that builds it.
 const BUILT_IN: &[(&str, &str)] = &[("lua-src", "mlua-sys"), ("openssl-src", "openssl-sys")];

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use super::binary::{COMPLETIONS, Needs};
-use super::{Program, Release, files, notices};
+use super::{Program, Release, notices};
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage};
 
 const CONFIGURATION: &str = "etc/outrigger/outrigger.yaml";
 /// Where the shells look, in the order of [`COMPLETIONS`].

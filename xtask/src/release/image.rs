@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 use super::architecture::Architecture;
 use super::binary::Needs;
-use super::{Program, Release, files};
+use super::{Program, Release};
 use crate::failure::Failure;
+use crate::files;
 
 pub(super) const USER_ID: &str = "10001";
 pub(super) const ENTRY_POINT: &str = "/usr/local/bin/outrigger";

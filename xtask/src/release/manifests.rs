@@ -8,9 +8,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::chart;
 use super::tools::Tools;
-use super::{chart, files};
 use crate::failure::Failure;
+use crate::files;
 
 const HEADER: &str = "# Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.\n";
 const SERVICES: [&str; 3] = ["collector", "cache-proxy", "queue-bridge"];

@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::Release;
 use super::architecture::Architecture;
 use super::contents::{Crate, Libraries, PAGE_LICENCES};
-use super::{Release, files};
 use crate::failure::Failure;
+use crate::files;
 
 const OWN_DOCUMENTS: &[&str] = &["README.md", "README.ko.md", "LICENSE", "CHANGELOG.md"];
 /// What the README links to. A download has no other way to them.

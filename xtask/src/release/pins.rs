@@ -1,7 +1,7 @@
 //! Reads packaging/pins.txt, the versions and checksums of all tools and inputs of a release.
 
-use super::files;
 use crate::failure::Failure;
+use crate::files;
 
 const FILE: &str = "packaging/pins.txt";
 

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use super::architecture::{ARCHITECTURES, Architecture};
+use super::checkout;
 use super::request::ProveRequest;
 use super::tools::{self, Tools};
-use super::{checkout, files};
 use crate::failure::Failure;
-use crate::stage;
+use crate::{files, stage};
 
 const OLDEST_GLIBC_PLACE: &str = "oldest-glibc";
 

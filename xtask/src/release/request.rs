@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::architecture::{ARCHITECTURES, Architecture};
-use super::files;
 use crate::failure::Failure;
+use crate::files;
 
 /// How to treat a binary that the oldest supported system cannot run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +37,9 @@ pub(crate) struct Request {
     /// Accept uncommitted changes
     #[arg(long = "allow-dirty")]
     pub(super) allows_changes: bool,
+    /// Make the files although a suite has not passed on this source, to try the packaging
+    #[arg(long = "allow-untested")]
+    pub(super) allows_untested: bool,
     /// Build again in another directory, and compare the bytes
     #[arg(long = "twice")]
     pub(super) is_twice: bool,

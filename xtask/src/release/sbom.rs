@@ -3,8 +3,9 @@
 //! It has no serial number, and its time is that of the commit, so that it is the same for each build.
 
 use super::contents::{Libraries, Package};
-use super::{Program, Release, files};
+use super::{Program, Release};
 use crate::failure::Failure;
+use crate::files;
 
 pub(super) fn write(release: &Release<'_>, program: &Program, libraries: &Libraries) -> Result<(), Failure> {
     let (version, architecture) = (release.version, program.architecture.name);

@@ -6,10 +6,9 @@
 use std::path::{Path, PathBuf};
 
 use super::architecture::Architecture;
-use super::files;
 use super::pins::{Pin, Pins};
 use crate::failure::Failure;
-use crate::{ready, stage};
+use crate::{files, ready, stage};
 
 /// Mirrors of Debian, separated by spaces, to use instead of those that apt is set up with.
 const MIRRORS_VARIABLE: &str = "OUTRIGGER_DEBIAN_MIRRORS";

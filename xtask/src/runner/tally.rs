@@ -19,6 +19,14 @@ impl Tally {
         self.failures.push(what);
     }
 
+    /// Adds the results of another suite.
+    pub(crate) fn add(&mut self, other: Tally) {
+        self.passed += other.passed;
+        self.failed += other.failed;
+        self.failures.extend(other.failures);
+        self.times.extend(other.times);
+    }
+
     /// Reads one line of a test program.
     pub(super) fn read_libtest(&mut self, line: &str) {
         if let Some(counts) = line.strip_prefix("test result: ") {

@@ -1,12 +1,12 @@
 //! Everything that a suite may need beyond Rust and a C compiler.
 
-use crate::ready::Need::{self, Machine, Script, System, Tools, Unpacked};
-use crate::release;
+use crate::ready::Need::{self, Machine, Program, Script, System, Tools, Unpacked};
+use crate::{page, release};
 
 pub(super) const LINUX: Need = Machine("Linux", "test \"$(uname)\" = Linux");
 pub(super) const APT: Need = Machine("apt-get, to unpack Debian's packages", "command -v apt-get");
-pub(super) const RUSTUP: Need = Machine("rustup (https://rustup.rs)", "command -v rustup");
-pub(super) const MICROMAMBA: Need = Machine("micromamba (https://mamba.readthedocs.io)", "command -v micromamba");
+pub(super) const RUSTUP: Need = Program("rustup (https://rustup.rs)", "command -v rustup");
+pub(super) const MICROMAMBA: Need = Program("micromamba (https://mamba.readthedocs.io)", "command -v micromamba");
 pub(super) const DOCKER: Need =
     Machine("a Docker engine and `docker compose`", "docker info && docker compose version");
 pub(super) const LOOP_DEVICES: Need =
@@ -24,11 +24,12 @@ pub(super) const GIT: Need = System("git", "command -v git");
 pub(super) const OPENSSL: Need = System("openssl", "command -v openssl");
 pub(super) const JAVA: Need = System("default-jdk-headless", "command -v javac");
 pub(super) const MAVEN: Need = System("maven", "command -v mvn");
-pub(super) const MAKE: Need = System("make", "command -v make");
-pub(super) const CXX: Need = System("g++", "command -v g++");
-pub(super) const OPENSSL_HEADERS: Need = System("libssl-dev", "test -e /usr/include/openssl/ssl.h");
-pub(super) const ZLIB_HEADERS: Need = System("zlib1g-dev", "test -e /usr/include/zlib.h");
-pub(super) const PKG_CONFIG: Need = System("pkg-config", "command -v pkg-config");
+const MAKE: Need = System("make", "command -v make");
+const CXX: Need = System("g++", "command -v g++");
+const OPENSSL_HEADERS: Need = System("libssl-dev", "test -e /usr/include/openssl/ssl.h");
+const ZLIB_HEADERS: Need = System("zlib1g-dev", "test -e /usr/include/zlib.h");
+const PKG_CONFIG: Need = System("pkg-config", "command -v pkg-config");
+pub(super) const LIBRDKAFKA: &[Need] = &[MAKE, CXX, PKG_CONFIG, OPENSSL_HEADERS, ZLIB_HEADERS];
 pub(super) const SIDEKIQ: Need = System("ruby-sidekiq", "command -v sidekiq");
 pub(super) const COMPOSE: Need = System("docker-compose", "command -v docker-compose");
 pub(super) const CHROMIUM: Need = System("chromium", "command -v chromium");
@@ -57,6 +58,7 @@ pub(super) const XFS: Need = Unpacked("xfsprogs", "command -v mkfs.xfs");
 pub(super) const EXT4: Need = Unpacked("e2fsprogs", "command -v mkfs.ext4");
 
 pub(super) const BOOK: Need = Tools(|| release::install_book_tools().map(drop), "mdBook and lychee");
+pub(super) const WEB_PACKAGES: Need = Tools(page::install, "the web UI's npm packages");
 pub(super) const HELM: Need = Tools(release::install_checkers, "helm and actionlint");
 pub(super) const API_SERVER: Need =
     Script("tests/real-input/kubernetes/prepare.sh", "kube-apiserver, kubectl and etcd");
@@ -77,3 +79,4 @@ pub(super) const SHIPPERS: Need =
 pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");
+pub(super) const OBJECT_STORES: Need = Script("tests/real-input/stores/prepare.sh", "MinIO and SeaweedFS");

@@ -125,7 +125,7 @@ impl Tree {
 }
 
 /// The crate a file belongs to: the member with the longest folder above it.
-fn owner_of<'a>(path: &str, members: &'a [Member]) -> Option<&'a Member> {
+pub(crate) fn owner_of<'a>(path: &str, members: &'a [Member]) -> Option<&'a Member> {
     members
         .iter()
         .filter(|member| path.strip_prefix(member.folder.as_str()).is_some_and(|rest| rest.starts_with('/')))

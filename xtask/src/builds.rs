@@ -1,0 +1,139 @@
+//! The two builds that all tests run from: dev with every feature, and release.
+//!
+//! Always true:
+//! - each build is one call of cargo, and both have ended before the first test starts;
+//! - the release binary is that of `cargo run --release`, so neither command rebuilds what the other has built;
+//! - a target folder has one variant of the dev build. It lacks Kafka until a suite first needs it, and then keeps it.
+//!
+//! Start at [`Builds::new`].
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use crate::failure::Failure;
+use crate::inputs::Sources;
+use crate::ready::Need;
+use crate::suites::{Programs, Step, Suite};
+use crate::{files, stage};
+
+/// A profile of cargo.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Profile {
+    Dev,
+    Release,
+}
+
+impl Profile {
+    /// The path of `outrigger` in this profile.
+    pub(crate) fn binary(self) -> PathBuf {
+        let folder = match self {
+            Profile::Dev => "debug",
+            Profile::Release => "release",
+        };
+        stage::target_folder().join(folder).join("outrigger")
+    }
+}
+
+/// Builds the binary of `cargo run --release`, and returns its path.
+pub(crate) fn build_release_binary() -> Result<PathBuf, Failure> {
+    stage::run(&mut stage::cargo(&["build", "--locked", "--release"]))?;
+    Ok(Profile::Release.binary())
+}
+
+/// The features of the dev build in this target folder.
+pub(crate) fn dev_features() -> &'static str {
+    if kafka_mark().exists() { "suites,kafka" } else { "suites" }
+}
+
+/// Cargo's arguments that name test programs.
+pub(crate) fn program_arguments(programs: Programs, crates: &BTreeSet<String>) -> Vec<String> {
+    let words: &[&str] = match programs {
+        Programs::EndToEnd => &["--workspace", "--features", dev_features(), "--test", "e2e"],
+        Programs::All => &["--workspace", "--features", dev_features(), "--tests"],
+        // With `outrigger`, outside crates keep the features of the binary and are not compiled again.
+        Programs::Optimised => &["--release", "--tests", "--package=outrigger"],
+    };
+    let mut arguments: Vec<String> = words.iter().map(ToString::to_string).collect();
+    if programs == Programs::Optimised {
+        arguments.extend(crates.iter().map(|name| format!("--package={name}")));
+    }
+    arguments
+}
+
+/// What a run has to build.
+#[derive(Debug, Default)]
+pub(crate) struct Builds {
+    pub(crate) programs: BTreeSet<Programs>,
+    has_dev_binary: bool,
+    has_kafka: bool,
+    /// What must be installed before the builds.
+    pub(crate) needs: Vec<Need>,
+    has_release_binary: bool,
+    /// The crates whose unit tests are part of the release build.
+    pub(crate) optimised_crates: BTreeSet<String>,
+}
+
+impl Builds {
+    /// Collects what these suites run.
+    pub(crate) fn new(suites: &[&Suite], sources: &Sources) -> Builds {
+        let mut builds = Builds::default();
+        for suite in suites {
+            for need in suite.needs {
+                if let Need::KafkaClient(needs) = need {
+                    builds.has_kafka = true;
+                    builds.needs = needs.to_vec();
+                }
+            }
+            builds.has_release_binary |= suite.steps.iter().any(|step| matches!(step, Step::ProductCheck(..)));
+            for selection in suite.selections() {
+                builds.has_dev_binary |= selection.binary == Some(Profile::Dev);
+                builds.has_release_binary |= selection.binary == Some(Profile::Release);
+                builds.programs.insert(selection.programs);
+                if selection.programs == Programs::Optimised {
+                    builds.optimised_crates.extend(sources.crates_with_unit_tests(suite));
+                }
+            }
+        }
+        builds
+    }
+
+    /// The arguments of each call of cargo.
+    pub(crate) fn commands(&self) -> Vec<Vec<String>> {
+        let mut commands = Vec::new();
+        // All test programs include that of the end-to-end tests.
+        let widest = [Programs::All, Programs::EndToEnd].into_iter().find(|programs| self.programs.contains(programs));
+        if let Some(programs) = widest {
+            let mut dev = program_arguments(programs, &BTreeSet::new());
+            if self.has_dev_binary {
+                dev.push("--bin=outrigger".to_string());
+            }
+            commands.push(dev);
+        }
+        if !self.optimised_crates.is_empty() {
+            let mut release = program_arguments(Programs::Optimised, &self.optimised_crates);
+            release.push("--bin=outrigger".to_string());
+            commands.push(release);
+        } else if self.has_release_binary {
+            commands.push(vec!["--release".to_string()]);
+        }
+        commands
+    }
+
+    /// Runs the builds. Fails with the first one that fails.
+    pub(crate) fn run(&self) -> Result<(), Failure> {
+        if self.has_kafka {
+            files::write(
+                &kafka_mark(),
+                "The dev build of this folder has the feature `kafka` while this file exists.\n",
+            )?;
+        }
+        for arguments in self.commands() {
+            stage::run(stage::cargo(&["build", "--locked"]).args(arguments))?;
+        }
+        Ok(())
+    }
+}
+
+fn kafka_mark() -> PathBuf {
+    stage::target_folder().join("debug/with-kafka")
+}

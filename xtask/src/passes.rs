@@ -1,0 +1,124 @@
+//! Records which suites have passed, by a hash of all that they depend on, so that a run can resume.
+//!
+//! Always true:
+//! - a record stands for a whole suite: a run with a filter leaves none;
+//! - a failure removes the record, so an earlier pass never hides it;
+//! - a pass is recorded only if its inputs are still those that were built.
+//!
+//! Start at [`Fingerprint::new`].
+
+use std::fs;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::failure::Failure;
+use crate::inputs::Sources;
+use crate::ready::Need;
+use crate::suites::{Form, Suite};
+use crate::{files, stage};
+
+/// Variables that change what tests do, or how they are compiled.
+const VARIABLE_PREFIXES: [&str; 6] =
+    ["OUTRIGGER_", "PROPTEST_", "FAILOVER_", "UPDATE_EXPECT", "CARGO_PROFILE_", "RUSTFLAGS"];
+
+/// The state of everything that one form of a suite depends on.
+pub(crate) struct Fingerprint {
+    /// The file that records the suite's last pass.
+    record: PathBuf,
+    /// The hash of the compiler, the variables and the suite's steps.
+    settings: u64,
+    paths: Vec<PathBuf>,
+    hash: String,
+}
+
+/// Makes the fingerprints of one checkout.
+pub(crate) struct Passes<'a> {
+    pub(crate) sources: &'a Sources,
+    pub(crate) repository: PathBuf,
+    /// The folder of the records.
+    pub(crate) folder: PathBuf,
+    /// The compiler's version, and the variables that tests read.
+    pub(crate) environment: Vec<String>,
+}
+
+impl Passes<'_> {
+    /// For this checkout and this process.
+    pub(crate) fn new(sources: &Sources) -> Result<Passes<'_>, Failure> {
+        let mut environment = vec![files::output(&mut stage::program("rustc", &["--version", "--verbose"]))?];
+        for (name, value) in std::env::vars_os() {
+            let name = name.to_string_lossy();
+            if VARIABLE_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+                environment.push(format!("{name}={}", value.to_string_lossy()));
+            }
+        }
+        environment.sort();
+        let folder = stage::target_folder().join("test-runs/passes");
+        Ok(Passes { sources, repository: crate::repository(), folder, environment })
+    }
+}
+
+impl Fingerprint {
+    /// Hashes the suite's inputs as they are on the disk now.
+    pub(crate) fn new(passes: &Passes<'_>, suite: &Suite, form: Form) -> Fingerprint {
+        // The hash may differ between versions of Rust, and the version is part of it.
+        let mut hasher = DefaultHasher::new();
+        passes.environment.hash(&mut hasher);
+        for selection in suite.selections() {
+            selection.hash(&mut hasher);
+        }
+        let settings = hasher.finish();
+
+        let inputs = passes.sources.inputs(suite);
+        let mut paths: Vec<PathBuf> = inputs.paths().map(|path| passes.repository.join(path)).collect();
+        for need in suite.needs {
+            if let Need::Data(data) = need {
+                let folder = data.folder();
+                // Without the folder the suite does not run, so there is nothing to record.
+                let names = files::below(&folder).unwrap_or_default();
+                paths.extend(names.iter().map(|name| folder.join(name)));
+            }
+        }
+        let name = match form {
+            Form::Short => suite.name.to_string(),
+            Form::Long => format!("{}-long", suite.name),
+        };
+        let hash = hash_files(settings, &paths);
+        Fingerprint { record: passes.folder.join(name), settings, paths, hash }
+    }
+
+    /// The time that the suite took, if it has passed with these inputs.
+    pub(crate) fn earlier_pass(&self) -> Option<Duration> {
+        let record = fs::read_to_string(&self.record).ok()?;
+        let seconds = record.strip_prefix(&self.hash)?.trim().parse().ok()?;
+        Some(Duration::from_secs(seconds))
+    }
+
+    /// Records a pass. Returns `false`, and records nothing, when an input has changed since the fingerprint was made.
+    pub(crate) fn record_pass(&self, took: Duration) -> Result<bool, Failure> {
+        if hash_files(self.settings, &self.paths) != self.hash {
+            return Ok(false);
+        }
+        files::write(&self.record, &format!("{} {}\n", self.hash, took.as_secs()))?;
+        Ok(true)
+    }
+
+    /// Forgets the suite's last pass.
+    pub(crate) fn forget(&self) -> Result<(), Failure> {
+        files::remove(&self.record)
+    }
+}
+
+fn hash_files(seed: u64, paths: &[impl AsRef<Path>]) -> String {
+    let mut hasher = DefaultHasher::new();
+    seed.hash(&mut hasher);
+    for path in paths {
+        path.as_ref().hash(&mut hasher);
+        // A file that is missing hashes unlike an empty one.
+        fs::read(path).ok().hash(&mut hasher);
+    }
+    format!("{:016x}", hasher.finish())
+}
+
+#[cfg(test)]
+mod tests;

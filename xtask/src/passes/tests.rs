@@ -1,0 +1,78 @@
+use super::*;
+use crate::suites::named;
+use crate::tidy::Tree;
+
+const TOOK: Duration = Duration::from_secs(7);
+
+/// A repository with one crate and a guide, which is removed at the end of the test.
+struct Checkout(PathBuf);
+
+impl Checkout {
+    fn new(name: &str) -> Checkout {
+        let checkout = Checkout(std::env::temp_dir().join(format!("xtask-passes-{name}-{}", std::process::id())));
+        checkout.write("Cargo.toml", "workspace.members = ['outrigger']");
+        checkout.write("outrigger/Cargo.toml", "package.name = 'outrigger'");
+        checkout.write("outrigger/src/main.rs", "fn main() {}");
+        checkout.write("docs/guide.md", "# Guide");
+        checkout
+    }
+
+    fn write(&self, path: &str, text: &str) {
+        files::write(&self.0.join(path), text).unwrap();
+    }
+
+    fn fingerprint_with(&self, suite: &str, form: Form, compiler: &str) -> Fingerprint {
+        let sources = Sources::new(Tree::read(&self.0).unwrap());
+        let folder = self.0.join("target/passes");
+        let passes =
+            Passes { sources: &sources, repository: self.0.clone(), folder, environment: vec![compiler.into()] };
+        Fingerprint::new(&passes, named(suite).unwrap(), form)
+    }
+
+    fn fingerprint(&self, suite: &str) -> Fingerprint {
+        self.fingerprint_with(suite, Form::Short, "rustc 1")
+    }
+}
+
+impl Drop for Checkout {
+    fn drop(&mut self) {
+        files::remove_folder(&self.0).unwrap();
+    }
+}
+
+#[test]
+fn a_pass_stands_until_something_that_the_suite_depends_on_changes() {
+    let checkout = Checkout::new("stands");
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+    for suite in ["proxy", "default"] {
+        assert!(checkout.fingerprint(suite).record_pass(TOOK).unwrap());
+    }
+    assert_eq!(checkout.fingerprint("bucket").earlier_pass(), None);
+    assert_eq!(checkout.fingerprint_with("proxy", Form::Long, "rustc 1").earlier_pass(), None);
+    assert_eq!(checkout.fingerprint_with("proxy", Form::Short, "rustc 2").earlier_pass(), None);
+
+    checkout.write("docs/guide.md", "# Another guide");
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), Some(TOOK));
+    assert_eq!(checkout.fingerprint("default").earlier_pass(), None);
+
+    checkout.write("outrigger/src/new.rs", "");
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+}
+
+#[test]
+fn a_failure_removes_the_earlier_pass() {
+    let checkout = Checkout::new("failure");
+    assert!(checkout.fingerprint("proxy").record_pass(TOOK).unwrap());
+    checkout.fingerprint("proxy").forget().unwrap();
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+}
+
+#[test]
+fn a_pass_is_not_recorded_when_a_file_changed_during_the_run() {
+    let checkout = Checkout::new("during");
+    let before = checkout.fingerprint("proxy");
+    checkout.write("outrigger/src/main.rs", "fn main() { panic!() }");
+    assert!(!before.record_pass(TOOK).unwrap());
+    assert_eq!(before.earlier_pass(), None);
+    assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
+}

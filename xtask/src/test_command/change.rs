@@ -1,0 +1,44 @@
+//! Ranks the suites that a change affects, the closest first.
+
+use super::Request;
+use crate::failure::Failure;
+use crate::inputs::Sources;
+use crate::suites::{SUITES, Suite, Tier};
+use crate::{files, stage};
+
+/// The suites that `--changed` adds to those that the request chooses anyway.
+pub(super) fn affected_suites(request: &Request, sources: &Sources) -> Result<Vec<&'static Suite>, Failure> {
+    let Some(commit) = &request.changed_since else { return Ok(Vec::new()) };
+    let chosen = request.chosen();
+    let mut ranked = rank(&changed_files(commit)?, sources);
+    ranked.retain(|suite| chosen.iter().all(|other| other.name != suite.name));
+    Ok(ranked)
+}
+
+/// Orders the affected suites by the distance of the closest changed file. Among equals, the suite with more changed files
+/// at that distance comes first, and then the cheaper one.
+fn rank(changed: &[String], sources: &Sources) -> Vec<&'static Suite> {
+    let mut affected = Vec::new();
+    for suite in SUITES.iter().filter(|suite| suite.tier != Tier::Nightly) {
+        let inputs = sources.inputs(suite);
+        let distances: Vec<_> = changed.iter().filter_map(|path| inputs.distance(path)).collect();
+        let Some(closest) = distances.iter().min() else { continue };
+        let file_count = distances.iter().filter(|distance| *distance == closest).count();
+        affected.push(((*closest, std::cmp::Reverse(file_count), suite.budget), suite));
+    }
+    affected.sort_by_key(|(key, _)| *key);
+    affected.into_iter().map(|(_, suite)| suite).collect()
+}
+
+/// The files that differ from a commit, and those that git does not track yet.
+///
+/// A deleted file is no input of any suite, but the file that declared or named it has changed too.
+fn changed_files(commit: &str) -> Result<Vec<String>, Failure> {
+    let changed =
+        files::output(&mut stage::program("git", &["diff", "--name-only", "--no-renames", "-z", commit, "--"]))?;
+    let untracked = files::output(&mut stage::program("git", &["ls-files", "--others", "--exclude-standard", "-z"]))?;
+    Ok(changed.split_terminator('\0').chain(untracked.split_terminator('\0')).map(str::to_string).collect())
+}
+
+#[cfg(test)]
+mod tests;
