@@ -1,5 +1,5 @@
 # For a tag such as v0.1.0: tests, builds twice, proves, and makes a draft that a maintainer publishes. It pushes no image.
-# This file passes actionlint, and has not run on GitHub yet.
+# NOT RUN: this file passes actionlint, but has never run on GitHub.
 name: release
 
 on:
@@ -36,10 +36,11 @@ jobs:
           grep --quiet --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || { echo "the tag is not the version in Cargo.toml"; exit 1; }
           apt-get update
           apt-get install --yes --no-install-recommends python3-venv debootstrap skopeo umoci qemu-user-static iproute2 procps
-      - run: cargo xtask release --twice --out target/packages/tagged
+      # The job `test` runs every suite on other machines, and the draft waits for it.
+      - run: cargo xtask release --allow-untested --twice --out target/packages/tagged
       - name: Prove, with an upgrade to a build that calls itself newer
         run: |
-          cargo xtask release --version 999.0.0 --out target/packages/newer
+          cargo xtask release --allow-untested --version 999.0.0 --out target/packages/newer
           cargo xtask release prove --from target/packages/tagged --next target/packages/newer
       - uses: actions/upload-artifact@v4
         with:
