@@ -277,7 +277,8 @@ impl Sources {
 
 /// Tells whether a file has tests that try only a fraction of their cases without optimisation.
 fn has_costly_cases(file: &RustFile) -> bool {
-    file.code.contains("costly_cases(") || (file.code.contains("random_cases::") && file.code.contains("scaled("))
+    let is_thinned_out = file.code.contains("scaled(") || file.code.contains("sampled(");
+    file.code.contains("costly_cases(") || (is_thinned_out && file.code.contains("random_cases"))
 }
 
 /// `cache` for tests/e2e/cache.rs and for tests/e2e/cache/jobs.rs.
