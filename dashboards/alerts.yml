@@ -32,19 +32,6 @@ groups:
         expr: increase(outrigger_queue_expired_dead_letters_total[15m]) > 0
         labels: { severity: page }
         annotations: { summary: "dead letters in {{ $labels.topic }} / {{ $labels.subscription }} expired: {{ $labels.reason }}" }
-      - alert: OutriggerMessagesParked
-        expr: outrigger_queue_broker_parked_messages > 0
-        labels: { severity: ticket }
-        annotations: { summary: "route {{ $labels.route }} has messages parked in RabbitMQ ({{ $value }})" }
-      - alert: OutriggerParkedMessagesExpired
-        expr: increase(outrigger_queue_broker_expired_messages_total[15m]) > 0
-        labels: { severity: page }
-        annotations: { summary: "parked messages on route {{ $labels.route }} expired" }
-      - alert: OutriggerBrokerRouteDown
-        expr: outrigger_queue_broker_connected == 0
-        for: 5m
-        labels: { severity: page }
-        annotations: { summary: "route {{ $labels.route }} is disconnected from its broker; run `outrigger queue routes`" }
       - alert: OutriggerQueueBackendDown
         expr: outrigger_queue_backend_connected == 0
         for: 5m

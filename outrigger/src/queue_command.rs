@@ -1,4 +1,4 @@
-//! `outrigger queue`: topics, publish, pull, tail, peek, consumers, purge, dead, redrive, routes, retake.
+//! `outrigger queue`: topics, publish, pull, tail, peek, consumers, purge, dead, redrive.
 //!
 //! An ordinary client of the queue-bridge's HTTP API. All text from publishers is escaped before it is printed, or
 //! printed as JSON.
@@ -13,8 +13,8 @@ use crate::logs_command::view::escaped;
 use crate::plural::counted;
 use client::{Call, QueueClient};
 use queue_bridge::api_types::{
-    Backlog, Changed, ConsumerList, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Retaken,
-    RouteList, Stored, SubscriptionBody, TopicBody, Topics,
+    Backlog, Changed, ConsumerList, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Stored,
+    SubscriptionBody, TopicBody, Topics,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -51,10 +51,6 @@ pub(crate) enum QueueCommand {
     Dead(DeadArgs),
     /// Return dead letters to their subscription for redelivery
     Redrive(RedriveArgs),
-    /// Show the status and message counts of each import from and export to RabbitMQ
-    Routes(RoutesArgs),
-    /// Retry RabbitMQ messages that were parked because their topic refused them
-    Retake(RetakeArgs),
 }
 
 /// The address of the queue-bridge, and the credentials for it.
@@ -218,25 +214,6 @@ pub(crate) struct RedriveArgs {
     connection: QueueConnectionArgs,
 }
 
-/// `outrigger queue routes`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct RoutesArgs {
-    /// Print each route as a JSON object, one per line
-    #[arg(long)]
-    json: bool,
-    #[command(flatten)]
-    connection: QueueConnectionArgs,
-}
-
-/// `outrigger queue retake`.
-#[derive(Debug, clap::Args)]
-pub(crate) struct RetakeArgs {
-    /// The RabbitMQ queue that the messages came from
-    queue: String,
-    #[command(flatten)]
-    connection: QueueConnectionArgs,
-}
-
 impl QueueConnectionArgs {
     fn client(&self) -> Result<QueueClient, Failure> {
         let args = ConnectionArgs {
@@ -263,8 +240,6 @@ pub(crate) async fn run(command: QueueCommand) -> Result<(), Failure> {
         QueueCommand::Purge(args) => purge(args).await,
         QueueCommand::Dead(args) => dead(args).await,
         QueueCommand::Redrive(args) => redrive(args).await,
-        QueueCommand::Routes(args) => routes(args).await,
-        QueueCommand::Retake(args) => retake(args).await,
     }
 }
 
@@ -428,20 +403,6 @@ async fn redrive(args: RedriveArgs) -> Result<(), Failure> {
         Some(count) => format!(" ({count} had a time to live, which no longer applies)"),
     };
     print(&format!("{} redriven{ttl}\n", counted(count, "message"))).map(drop)
-}
-
-async fn routes(args: RoutesArgs) -> Result<(), Failure> {
-    let RouteList::<Value> { routes } = args.connection.client()?.call(Call::get("/routes")).await?;
-    if routes.is_empty() {
-        eprintln!("outrigger: there are no routes; configure them in queue.rabbitmq");
-    }
-    print(&if args.json { view::lines(&routes) } else { view::routes(&decode_all(&routes)?) }).map(drop)
-}
-
-async fn retake(args: RetakeArgs) -> Result<(), Failure> {
-    let call = Call::post("/routes/retake".to_owned(), &json!({ "queue": args.queue }));
-    let Retaken { count } = args.connection.client()?.call(call).await?;
-    print(&format!("{} retried\n", counted(count, "message"))).map(drop)
 }
 
 /// Prints a result; `false` when the pipe is closed, as with `head`.

@@ -3,7 +3,6 @@
 //! Type parameters let the server write data without copying it, and a client keep it as raw JSON.
 
 pub use crate::backlog::{Backlog, UnsettledBody};
-pub use crate::broker_routes::{Retaken, RouteList};
 pub use crate::consumers::{ConsumerBody, ConsumerId, ConsumerList};
 pub use crate::dead_letters::{Changed, DeadLetterBody, DeadLetters};
 pub use crate::message_json::MessageFields;
@@ -12,4 +11,3 @@ pub use crate::pull::{Deliveries, DeliveryBody};
 pub use crate::settle::{ResultBody, Results};
 pub use crate::subscriptions::SubscriptionBody;
 pub use crate::topics::{Messages, TopicBody, Topics};
-pub use queue_rabbitmq::routes::RouteStatus;

@@ -6,7 +6,6 @@ pub(crate) use backend::{BackendConfig, BrokerAddress, REPLICAS_KEY};
 
 use basics::{GIB, MIB};
 use queue_engine::EngineSettings;
-use queue_rabbitmq::routes::RoutesConfig;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigSize, ListenAddress};
@@ -14,9 +13,14 @@ use std::path::Path;
 
 pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 
+/// What the error about the key `queue.rabbitmq` suggests.
+const INSTEAD_OF_ROUTES: &str =
+    "queue.backend.url, which makes RabbitMQ the backend, so that its own clients share the topics directly";
+
 /// The queue-bridge: a message queue with an HTTP API, either embedded or on RabbitMQ or Kafka.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(extend("x-removed" = { "rabbitmq": INSTEAD_OF_ROUTES }))]
 pub struct QueueBridgeConfig {
     /// A RabbitMQ or Kafka cluster that holds the messages, instead of the embedded queue.
     pub backend: BackendConfig,
@@ -34,8 +38,6 @@ pub struct QueueBridgeConfig {
     pub wal: WalConfig,
     /// Webhook delivery for push subscriptions.
     pub webhooks: WebhooksConfig,
-    /// Imports from RabbitMQ into the embedded queue, and exports from it to RabbitMQ.
-    pub rabbitmq: RoutesConfig,
 }
 
 /// Webhook delivery for push subscriptions.
@@ -77,7 +79,6 @@ impl Default for QueueBridgeConfig {
             memory: ConfigSize(256 * MIB),
             wal: WalConfig::default(),
             webhooks: WebhooksConfig::default(),
-            rabbitmq: RoutesConfig::default(),
         }
     }
 }
@@ -97,16 +98,7 @@ impl Default for WalConfig {
 impl QueueBridgeConfig {
     /// Reports values that conflict.
     pub fn check(&self, check: &mut Check<'_>) {
-        self.rabbitmq.check(check);
         self.backend.check(check);
-        if self.backend.url.is_some() && !(self.rabbitmq.import.is_empty() && self.rabbitmq.export.is_empty()) {
-            let allowed = "one of the two; with a broker as the backend, its own clients share the topics directly";
-            check.refuse(
-                &["queue.rabbitmq", "queue.backend.url"],
-                "imports and exports need the embedded queue",
-                allowed,
-            );
-        }
     }
 
     /// The listen addresses, each with its configuration key.
@@ -115,12 +107,9 @@ impl QueueBridgeConfig {
         [(HTTP_KEY, &self.http.listen)].into_iter().chain(replicas.map(|address| (REPLICAS_KEY, address))).collect()
     }
 
-    /// The host and port of each node of the brokers that it connects to, with the key that names it.
-    pub fn brokers(&self) -> Vec<(&'static str, String, u16)> {
-        let backend = self.backend.broker().ok().flatten().map(|broker| broker.nodes()).unwrap_or_default();
-        let routes = queue_rabbitmq::Endpoints::parse(&self.rabbitmq.url, None).map(|found| found.addresses());
-        let keyed = |key, nodes: Vec<(String, u16)>| nodes.into_iter().map(move |(host, port)| (key, host, port));
-        keyed("queue.backend.url", backend).chain(keyed("queue.rabbitmq.url", routes.unwrap_or_default())).collect()
+    /// The host and port of each node of the broker in `queue.backend.url`.
+    pub fn broker_nodes(&self) -> Vec<(String, u16)> {
+        self.backend.broker().ok().flatten().map(|broker| broker.nodes()).unwrap_or_default()
     }
 
     /// The engine's settings, in a directory and within a memory budget.

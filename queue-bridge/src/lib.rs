@@ -12,7 +12,6 @@ mod backends;
 mod backlog;
 mod body;
 mod bounded_json;
-mod broker_routes;
 mod cloud_events;
 mod config;
 mod consumers;

@@ -12,7 +12,6 @@ use crate::replicas::{Forwarder, ReplicaListener};
 use crate::routes::{Api, ApiState, Waiters};
 use crate::tenant_shares::TenantShares;
 use queue_backend::traces::Traces;
-use queue_rabbitmq::routes::{BrokerRoutes, RouteEnvironment};
 use service::{AccessControl, BindRequest, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, bind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -65,7 +64,6 @@ impl QueueBridge {
             waiters: Arc::new(Waiters::new()),
             consumers: Arc::default(),
             traces: Arc::new(Traces::new(clock.clone())),
-            broker_routes: Arc::new(BrokerRoutes::new(&config.rabbitmq)),
             allows_private_webhooks: config.webhooks.allow_private,
             clock,
             budget,
@@ -121,13 +119,6 @@ impl Prepared {
         let listeners = ListenerGroup::new();
         let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());
-        if let Some(queue) = backends.embedded.clone() {
-            let (routes, traces, clock) = (state.broker_routes.clone(), state.traces.clone(), state.clock.clone());
-            let (memory, stop) = (state.budget.clone(), waiters.stop.clone());
-            let routes = RouteEnvironment { queue, routes, traces, clock, memory, stop };
-            listeners
-                .spawn("routes to RabbitMQ", |_| queue_rabbitmq::routes::run(routes, metrics::of_routes(&registry)));
-        }
         let api = Api::new(state);
         if let Some(listener) = for_replicas {
             listener.serve(&listeners, server.clone(), api.clone());

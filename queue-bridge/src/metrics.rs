@@ -7,7 +7,6 @@ use crate::routes::Waiters;
 use basics::{Clock, Timestamp};
 use queue_backend::Capability;
 use queue_engine::{SubscriptionView, TopicView};
-use queue_rabbitmq::routes::RouteMetrics;
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
 use std::sync::Arc;
@@ -49,18 +48,6 @@ pub enum Metric {
     ExpiredDeadLetters,
     /// Webhooks: requests by outcome.
     Pushes,
-    /// RabbitMQ: messages moved by a route.
-    BrokerMessages,
-    /// RabbitMQ: messages that the other side refuses permanently.
-    BrokerRefusedMessages,
-    /// RabbitMQ: messages that are parked there.
-    BrokerParkedMessages,
-    /// RabbitMQ: parked messages that are gone.
-    BrokerExpiredMessages,
-    /// RabbitMQ: messages that returned to their own topic.
-    BrokerLoopedMessages,
-    /// RabbitMQ: whether a route is open.
-    BrokerConnected,
     /// Broker: whether it is reachable.
     BackendConnected,
     /// Broker: replicas that run.
@@ -87,7 +74,7 @@ pub enum Metric {
 
 impl Metric {
     /// All of them, in the order of the metrics reference.
-    pub const ALL: [Metric; 34] = [
+    pub const ALL: [Metric; 28] = [
         Metric::PublishedMessages,
         Metric::DuplicateMessages,
         Metric::RefusedPublishes,
@@ -105,12 +92,6 @@ impl Metric {
         Metric::ExpiredMessages,
         Metric::ExpiredDeadLetters,
         Metric::Pushes,
-        Metric::BrokerMessages,
-        Metric::BrokerRefusedMessages,
-        Metric::BrokerParkedMessages,
-        Metric::BrokerExpiredMessages,
-        Metric::BrokerLoopedMessages,
-        Metric::BrokerConnected,
         Metric::BackendConnected,
         Metric::Replicas,
         Metric::ForwardedRequests,
@@ -148,11 +129,6 @@ impl Metric {
                 MetricDef::counter(name, help, &["tenant", "topic", "subscription", "reason"])
             }
             Metric::Pushes | Metric::ForwardedRequests => MetricDef::counter(name, help, &["outcome"]),
-            Metric::BrokerMessages
-            | Metric::BrokerRefusedMessages
-            | Metric::BrokerExpiredMessages
-            | Metric::BrokerLoopedMessages => MetricDef::counter(name, help, &["route"]),
-            Metric::BrokerConnected | Metric::BrokerParkedMessages => MetricDef::gauge(name, help, &["route"]),
             Metric::BackendConnected
             | Metric::Replicas
             | Metric::DelayedMessages
@@ -215,26 +191,6 @@ impl Metric {
                 "outrigger_queue_pushes_total",
                 "Messages sent to webhooks, by outcome: taken, failed, refused or unreachable.",
             ),
-            Metric::BrokerMessages => (
-                "outrigger_queue_broker_messages_total",
-                "Messages transferred by a RabbitMQ route, in either direction.",
-            ),
-            Metric::BrokerRefusedMessages => (
-                "outrigger_queue_broker_refused_messages_total",
-                "Messages that a route to RabbitMQ can never deliver. They are kept as dead letters, or in a .refused queue.",
-            ),
-            Metric::BrokerParkedMessages => {
-                ("outrigger_queue_broker_parked_messages", "Messages parked in the .refused queue of a RabbitMQ route.")
-            }
-            Metric::BrokerExpiredMessages => (
-                "outrigger_queue_broker_expired_messages_total",
-                "Messages that left a .refused queue without a retake: they expired, or were removed at the broker.",
-            ),
-            Metric::BrokerLoopedMessages => (
-                "outrigger_queue_broker_looped_messages_total",
-                "Messages that RabbitMQ returned to the topic that forwarded them. They are not stored again.",
-            ),
-            Metric::BrokerConnected => ("outrigger_queue_broker_connected", "1 if the RabbitMQ route is up."),
             Metric::BackendConnected => {
                 ("outrigger_queue_backend_connected", "1 if this replica reaches the broker of queue.backend.url.")
             }
@@ -283,19 +239,6 @@ impl PushCounts {
 
     pub(crate) fn note(&self, outcome: &str) {
         self.0.counter(&Metric::Pushes.def(), &[outcome]).inc();
-    }
-}
-
-/// The metrics of imports and exports.
-pub(crate) fn of_routes(registry: &Registry) -> RouteMetrics {
-    RouteMetrics {
-        registry: registry.clone(),
-        moved: Metric::BrokerMessages.def(),
-        refused: Metric::BrokerRefusedMessages.def(),
-        looped: Metric::BrokerLoopedMessages.def(),
-        expired: Metric::BrokerExpiredMessages.def(),
-        parked: Metric::BrokerParkedMessages.def(),
-        connected: Metric::BrokerConnected.def(),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::consumers::{self, Consumers};
 use crate::limits::WAITING_PULLS_MAX;
 use crate::replicas::{Forwarder, Routed};
 use crate::tenant_shares::TenantShares;
-use crate::{backlog, broker_routes, dead_letters, publish, pull, settle, subscriptions, topics};
+use crate::{backlog, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
@@ -22,7 +22,6 @@ use queue_backend::traces::Traces;
 use queue_backend::{Owner, QueueBackend};
 use queue_broker::Spool;
 use queue_engine::{Name, SubscriptionRef};
-use queue_rabbitmq::routes::BrokerRoutes;
 use serde_json::Value;
 use service::api_error::ErrorBody;
 use service::openapi::{Document, Operation};
@@ -58,7 +57,6 @@ pub(crate) struct ApiState {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) budget: MemoryBudget,
     pub(crate) traces: Arc<Traces>,
-    pub(crate) broker_routes: Arc<BrokerRoutes>,
     pub(crate) shares: Arc<TenantShares>,
     /// Whether messages may be pushed to addresses of private networks.
     pub(crate) allows_private_webhooks: bool,
@@ -156,7 +154,6 @@ fn table() -> Routes {
     backlog::declare(&mut routes);
     consumers::declare(&mut routes);
     dead_letters::declare(&mut routes);
-    broker_routes::declare(&mut routes);
     routes.add_document("/api/v1/openapi.json", openapi_document);
     routes
 }

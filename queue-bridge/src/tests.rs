@@ -8,6 +8,4 @@ mod cloud_events;
 mod harness;
 mod openapi;
 mod push;
-#[cfg(feature = "suites")]
-mod suite_rabbitmq;
 mod waiting;

@@ -1,7 +1,7 @@
 //! No caller blocks another: samplers query ten times a second, while one caller after another does the worst that its scope allows.
 //!
 //! The process has a budget of 256 MiB and a hard limit of 1,024 open files, and all callers have tokens. In the same run a telemetry
-//! destination, a webhook and a RabbitMQ refuse what they get, both temporarily and permanently.
+//! destination and a webhook refuse what they get, both temporarily and permanently.
 //!
 //! `cargo xtask test limits` runs a short form and checks only that every caller is answered, that memory is bounded and that nothing is lost.
 //! `cargo xtask soak neighbours` takes 30 seconds for each attack and holds the figures to their bounds.
@@ -101,7 +101,7 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
         false => Lengths { quiet: Duration::from_secs(2), attack: Duration::from_secs(2), record_count: 100_000 },
     };
     let dir = tempfile::tempdir().unwrap();
-    let refusers = Refusers::start(dir.path());
+    let refusers = Refusers::start();
     let (process, place) = start(dir.path(), &refusers);
     prepare(&place, &refusers);
     let senders = crowds::send_records(&place, lengths.record_count);
@@ -113,7 +113,7 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
     );
     let dashboard = crowds::open_dashboard(&place);
     println!("board_refused {} of {}", dashboard.refusals.len(), dashboard.requests);
-    let figures = run(&process, &place, &lengths, &refusers);
+    let figures = run(&process, &place, &lengths);
     let Figures { quiet_ms, worst_ms, peak_mib, unanswered } = figures;
     let lost = refusers.lost(&place, dir.path());
     println!(
@@ -147,9 +147,8 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
         "memory: {{ budget: 256MiB }}\n\
          security: {{ token_file: \"{}\" }}\n\
          cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }} }}\n\
-         queue: {{ http: {{ listen: \"127.0.0.1:0\" }}, webhooks: {{ allow_private: true }}, rabbitmq: {} }}\n",
-        file.display(),
-        refusers.broker_config()
+         queue: {{ http: {{ listen: \"127.0.0.1:0\" }}, webhooks: {{ allow_private: true }} }}\n",
+        file.display()
     );
     plan.collector_yaml = format!(
         "  forward: [{{ name: moody, endpoint: \"http://{}\", signals: [logs], tenants: [good] }}]\n",
@@ -199,16 +198,13 @@ fn prepare(place: &Place, refusers: &Refusers) {
     refusers.subscribe(place);
 }
 
-fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths, refusers: &Refusers) -> Figures {
+fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths) -> Figures {
     let witnesses = Witnesses::begin(place);
     thread::sleep(lengths.quiet);
     let quiet = witnesses.take();
     println!("{:<34} {}", "quiet", quiet);
     let (mut worst_ms, mut unanswered) = (0, quiet.unanswered());
-    for (number, (name, threads, attack)) in ATTACKS.iter().enumerate() {
-        if number == 3 || number == 5 {
-            refusers.set_broker_alarm(number == 3);
-        }
+    for (name, threads, attack) in ATTACKS {
         let place = Place { is_over: Arc::default(), responses: Arc::default(), ..place.clone() };
         let begun = Instant::now();
         thread::scope(|scope| {

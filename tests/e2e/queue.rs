@@ -183,23 +183,4 @@ fn messages_are_published_pulled_and_looked_after_from_a_terminal() {
     assert!(dead.contains("rejected") && dead.contains("no such address"), "{dead}");
     assert_eq!(queue(&process, &["redrive", "orders", "-s", "billing", "--all"]), "1 message redriven\n");
     assert!(queue(&process, &["pull", "orders", "-s", "billing"]).contains("second"));
-    assert_eq!(queue(&process, &["routes"]), "", "no RabbitMQ is configured");
-}
-
-#[test]
-fn routes_that_form_a_loop_are_refused_by_the_check_and_at_the_start() {
-    let dir = tempfile::tempdir().unwrap();
-    let rabbitmq = json!({
-        "url": "amqp://127.0.0.1:1",
-        "export": [{ "topic": "orders", "routing_key": "q" }],
-        "import": [{ "queue": "q", "topic": "orders" }],
-    });
-    let config = dir.path().join("outrigger.yaml");
-    fs::write(&config, format!("queue: {{ rabbitmq: {rabbitmq} }}\n")).unwrap();
-    for command in ["check", "queue-bridge"] {
-        let mut outrigger = Command::new(binary_path());
-        let output = outrigger.args([command, "--config"]).arg(&config).current_dir(dir.path()).output().unwrap();
-        let printed = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(78) && printed.contains("form a loop"), "{command}: {printed}");
-    }
 }

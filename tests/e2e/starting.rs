@@ -152,14 +152,13 @@ fn all_errors_of_a_configuration_are_named_at_once_with_their_places() {
 #[test]
 fn a_backend_that_cannot_work_is_refused_without_showing_its_password() {
     let dir = tempfile::tempdir().unwrap();
-    let routes = "rabbitmq: { url: amqp://rabbit, import: [{ queue: in, topic: orders }] }";
     for (queue, word) in [
         ("backend: { url: 'nats://me:s3cret@nats' }", "kafka://HOST"),
         ("backend: { url: 'amqp://me:s3cret@rabbit:port' }", "queue.backend.url"),
         ("backend: { url: 'kafka://me:s3cret@kafka', kafka: { properties: { acks: '0' } } }", "acks"),
         ("backend: { url: 'amqp://me:s3cret@rabbit', kafka: { partitions: 3 } }", "do not apply to RabbitMQ"),
         ("backend: { spool: true }", "needs a broker"),
-        (&format!("backend: {{ url: 'amqp://me:s3cret@rabbit' }}, {routes}"), "queue.rabbitmq"),
+        ("rabbitmq: { url: 'amqp://me:s3cret@rabbit' }", "the key was removed; allowed: queue.backend.url"),
     ] {
         fs::write(dir.path().join("queue.yaml"), format!("queue: {{ {queue} }}")).unwrap();
         let output = outrigger(dir.path(), &["check", "--config", "queue.yaml"]);

@@ -1,7 +1,7 @@
 //! A real RabbitMQ for a test or a measurement: its own directory, its own ports on loopback, and an end.
 //!
-//! Version 4 where `tests/real-input/queue/prepare.sh` could install it, else the one of Debian. Tests that start a broker must run
-//! one at a time: several that start together keep each other from answering in time.
+//! `tests/real-input/queue/prepare.sh` installs it. Tests that start a broker must run one at a time:
+//! several that start together keep each other from answering in time.
 //!
 //! Start at [`RabbitMq::start`].
 
@@ -16,9 +16,6 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Debian's start scripts without their change of user, below the root of the system or of the unpacked packages.
-const OF_DEBIAN: &str = "usr/lib/rabbitmq/bin";
-const ERLANG_OF_DEBIAN: &str = "usr/lib/erlang/bin";
 /// Longest wait until it takes connections.
 const START_DEADLINE: Duration = Duration::from_secs(160);
 /// Longest wait for `rabbitmqctl`, which itself waits for ever for a broker that does not stop.
@@ -40,15 +37,17 @@ pub struct RabbitMq {
     /// Whether dropping it ends the server of names, which the nodes of a cluster share.
     ends_names: bool,
     distribution_port: u16,
-    /// The start scripts, and the programs of Erlang when they are not the system's.
-    scripts: PathBuf,
-    erlang: Option<PathBuf>,
     running: Option<Child>,
 }
 
-/// Where `prepare.sh` installs what the tests of the queue need.
-pub fn prepared() -> PathBuf {
-    crate::real_input_dir().join("queue")
+/// Where `prepare.sh` installs RabbitMQ and Erlang.
+fn installed() -> PathBuf {
+    crate::real_input_dir().join("queue/rabbitmq")
+}
+
+/// The path of one of RabbitMQ's start scripts.
+fn script(name: &str) -> PathBuf {
+    installed().join("lib/rabbitmq/sbin").join(name)
 }
 
 impl RabbitMq {
@@ -57,18 +56,9 @@ impl RabbitMq {
     /// # Errors
     /// When it is not installed, or does not start; with what it printed.
     pub fn start(dir: &Path) -> io::Result<RabbitMq> {
-        let newest = prepared().join("rabbitmq");
-        RabbitMq::start_of(dir, newest.join("lib/rabbitmq/sbin"), Some(newest.join("bin")))
-    }
-
-    /// Starts Debian's version: the one unpacked in `target/real-input/debian`, else the system's.
-    ///
-    /// # Errors
-    /// As [`RabbitMq::start`].
-    pub fn start_of_debian(dir: &Path) -> io::Result<RabbitMq> {
-        let unpacked = |path| Some(crate::real_input_dir().join("debian").join(path)).filter(|path| path.is_dir());
-        let scripts = unpacked(OF_DEBIAN).unwrap_or_else(|| Path::new("/").join(OF_DEBIAN));
-        RabbitMq::start_of(dir, scripts, unpacked(ERLANG_OF_DEBIAN))
+        let mut broker = RabbitMq::new(dir)?;
+        broker.run()?;
+        Ok(broker)
     }
 
     /// Starts a cluster of RabbitMQ 4, each node with a directory in `dir`.
@@ -76,10 +66,10 @@ impl RabbitMq {
     /// # Errors
     /// As [`RabbitMq::start`].
     pub fn start_cluster(dir: &Path, count: usize) -> io::Result<Vec<RabbitMq>> {
-        let (newest, mut nodes) = (prepared().join("rabbitmq"), Vec::<RabbitMq>::new());
+        let mut nodes = Vec::<RabbitMq>::new();
         for index in 0..count {
             let dir = dir.join(format!("rabbitmq-{index}"));
-            let mut node = RabbitMq::new(&dir, newest.join("lib/rabbitmq/sbin"), Some(newest.join("bin")))?;
+            let mut node = RabbitMq::new(&dir)?;
             node.node = format!("outrigger-test-{index}@localhost");
             fs::create_dir_all(&dir)?;
             if let Some(first) = nodes.first() {
@@ -100,13 +90,7 @@ impl RabbitMq {
         Ok(nodes)
     }
 
-    fn start_of(dir: &Path, scripts: PathBuf, erlang: Option<PathBuf>) -> io::Result<RabbitMq> {
-        let mut broker = RabbitMq::new(dir, scripts, erlang)?;
-        broker.run()?;
-        Ok(broker)
-    }
-
-    fn new(dir: &Path, scripts: PathBuf, erlang: Option<PathBuf>) -> io::Result<RabbitMq> {
+    fn new(dir: &Path) -> io::Result<RabbitMq> {
         let port = || reserve_address().map(|address| address.port());
         Ok(RabbitMq {
             dir: dir.to_owned(),
@@ -115,8 +99,6 @@ impl RabbitMq {
             names_port: port()?,
             ends_names: true,
             distribution_port: port()?,
-            scripts,
-            erlang,
             running: None,
         })
     }
@@ -129,10 +111,8 @@ impl RabbitMq {
         if config.is_file() {
             command.env("RABBITMQ_CONFIG_FILE", config);
         }
-        if let Some(erlang) = &self.erlang {
-            let system = std::env::var("PATH").unwrap_or_default();
-            command.env("PATH", format!("{}:{system}", erlang.display()));
-        }
+        let system = std::env::var("PATH").unwrap_or_default();
+        command.env("PATH", format!("{}:{system}", installed().join("bin").display()));
         command
             .env("HOME", &self.dir)
             .env("ERL_EPMD_PORT", self.names_port.to_string())
@@ -155,9 +135,9 @@ impl RabbitMq {
     /// # Errors
     /// As [`RabbitMq::start`].
     pub fn run(&mut self) -> io::Result<()> {
-        let server = self.scripts.join("rabbitmq-server");
+        let server = script("rabbitmq-server");
         if !server.is_file() {
-            let missing = format!("no RabbitMQ at {}; run `cargo xtask test rabbitmq`", server.display());
+            let missing = format!("no RabbitMQ at {}; run `cargo xtask test brokers`", server.display());
             return Err(io::Error::new(io::ErrorKind::NotFound, missing));
         }
         fs::write(self.dir.join("plugins"), "[].")?;
@@ -194,7 +174,7 @@ impl RabbitMq {
     /// When it refuses, with what it printed, or does not answer in time.
     pub fn control(&self, arguments: &[&str]) -> io::Result<String> {
         let mut command = self.command(Path::new("timeout"));
-        let output = command.arg(CONTROL_SECONDS).arg(self.scripts.join("rabbitmqctl")).args(arguments).output()?;
+        let output = command.arg(CONTROL_SECONDS).arg(script("rabbitmqctl")).args(arguments).output()?;
         if output.status.success() {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
@@ -222,7 +202,7 @@ impl Drop for RabbitMq {
         if !self.ends_names {
             return;
         }
-        let epmd = self.erlang.as_ref().map_or_else(|| "epmd".into(), |erlang| erlang.join("epmd"));
+        let epmd = installed().join("bin/epmd");
         // The server of names leaves the group of processes, so it is ended by its own command.
         // It refuses until it has noticed that the broker is gone.
         let is_ended = || {

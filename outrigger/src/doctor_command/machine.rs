@@ -113,9 +113,9 @@ pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
         config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string())).collect();
     let cache = config.cache.backend.url.as_deref().filter(|_| config.cache.backend.sentinels.is_empty());
     found.extend(cache.map(|url| backend("cache.backend.url", url, 6_379)));
-    for (key, host, port) in config.queue.brokers() {
+    for (host, port) in config.queue.broker_nodes() {
         let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
-        found.push(backend(key, &format!("tcp://{host}"), port));
+        found.push(backend("queue.backend.url", &format!("tcp://{host}"), port));
     }
     found
 }

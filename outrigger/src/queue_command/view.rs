@@ -1,7 +1,7 @@
 //! Responses of the queue-bridge as text.
 
 use crate::table::Table;
-use queue_bridge::api_types::{ConsumerBody, DeadLetterBody, RouteStatus, TopicBody};
+use queue_bridge::api_types::{ConsumerBody, DeadLetterBody, TopicBody};
 use serde_json::Value;
 
 /// Longest error text of a dead letter in a table.
@@ -59,25 +59,6 @@ pub(super) fn consumers(consumers: &[ConsumerBody]) -> String {
         [name, id.address.clone(), age(*idle_ms), delivered.to_string(), id.user_agent.clone()]
     });
     Table::new(rows).header(["name", "address", "idle", "delivered", "user agent"]).align_right([2, 3]).to_string()
-}
-
-/// Routes to RabbitMQ.
-pub(super) fn routes(routes: &[RouteStatus]) -> String {
-    if routes.is_empty() {
-        return String::new();
-    }
-    let rows = routes.iter().map(|route| {
-        [
-            route.route.clone(),
-            if route.open { "yes" } else { "no" }.to_owned(),
-            route.moved.to_string(),
-            route.refused.to_string(),
-            route.parked.to_string(),
-            route.waiting_for.as_deref().map_or_else(dash, shortened),
-        ]
-    });
-    let header = ["route", "open", "moved", "refused", "parked", "waiting for"];
-    Table::new(rows).header(header).align_right(2..5).to_string()
 }
 
 fn dash() -> String {

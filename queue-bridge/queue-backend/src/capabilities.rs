@@ -117,7 +117,7 @@ impl BackendKind {
         use {BackendKind::*, Capability::*};
         match (self, capability) {
             (Embedded, Replicas) => No("use a broker"),
-            (Embedded, NativeClients) => No("use a broker, or import and export"),
+            (Embedded, NativeClients) => No("use a broker"),
             (Embedded, _) | (RabbitMq | Kafka, Replicas | NativeClients) | (Kafka, Seeking) => Yes(""),
             (RabbitMq | Kafka, IdempotencyKeys) => No("omit the key, and let consumers skip ids that they have seen"),
             (RabbitMq, EarlierMessages) => {

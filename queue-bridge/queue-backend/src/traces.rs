@@ -33,8 +33,6 @@ pub enum DeliveryStep {
     Process,
     /// A webhook is called.
     Push,
-    /// It goes to RabbitMQ.
-    Forward,
 }
 
 /// The work on one message, until it has ended.
@@ -115,10 +113,9 @@ impl Traces {
         let parent = message.header(TRACE_PARENT)?;
         let context = TraceContext::parse(parent, message.header(TRACE_STATE).unwrap_or_default())?;
         let began = self.clock.now();
-        let (kind, name) = match step {
-            DeliveryStep::Process => (SpanKind::Consumer, "process"),
-            DeliveryStep::Push => (SpanKind::Consumer, "push"),
-            DeliveryStep::Forward => (SpanKind::Producer, "forward"),
+        let name = match step {
+            DeliveryStep::Process => "process",
+            DeliveryStep::Push => "push",
         };
         let describe = |span: SpanReport| {
             span.with("messaging.message.id", message.id().to_owned())
@@ -127,7 +124,7 @@ impl Traces {
         };
         let waited = of_topic(&context, SpanKind::Internal, "wait in", of.topic)?;
         describe(waited).report(of.tenant, message.published_at(), began);
-        let span = describe(of_topic(&context, kind, name, of.topic)?);
+        let span = describe(of_topic(&context, SpanKind::Consumer, name, of.topic)?);
         Some(Work { span, tenant: of.tenant.clone(), began })
     }
 

@@ -34,8 +34,8 @@ const ALL: [&str; 12] = [
     WAKE_AT,
 ];
 
-/// Sequences that can be times. Lower ones were written by an export from an embedded queue, and higher ones lose digits in
-/// JavaScript.
+/// Sequences that can be times. Lower ones were written by an earlier build's export from an embedded queue, and higher ones
+/// lose digits in JavaScript.
 const SEQUENCES: std::ops::Range<u64> = 1_000_000_000_000_000..1 << 53;
 
 /// The state of a message that has to outlive a replica.

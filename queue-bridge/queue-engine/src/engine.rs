@@ -242,16 +242,6 @@ impl Engine {
         self.shared.wal.close();
     }
 
-    /// The random id of this start.
-    pub fn run_id(&self) -> u64 {
-        self.shared.run_id
-    }
-
-    /// Tells whether an id is that of this start or of an earlier one with the same data.
-    pub fn is_own_run(&self, run_id: u64) -> bool {
-        self.shared.lock().run_ids.contains(&run_id)
-    }
-
     /// Figures of the log.
     pub fn log_stats(&self) -> WalStats {
         self.shared.wal.stats()

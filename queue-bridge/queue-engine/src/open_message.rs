@@ -16,7 +16,7 @@ pub enum DeadReason {
     AttemptsUsed,
     /// A consumer said that no attempt will help.
     Rejected,
-    /// The broker that it was to be forwarded to has no place for it.
+    /// RabbitMQ had no queue for it. Only data of earlier builds, which exported topics, has this reason.
     Unroutable,
     /// The broker that it was to be forwarded to takes everything but this message.
     Refused,

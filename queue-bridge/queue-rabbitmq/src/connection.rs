@@ -121,27 +121,6 @@ pub(crate) async fn within<T>(
     }
 }
 
-/// Waits for a publish to be confirmed. While the broker blocks publishers it sends no confirms, so the deadline is
-/// suspended: giving up would resend messages that the broker later accepts anyway.
-pub(crate) async fn within_unless_blocked<T>(
-    what: &'static str,
-    connection: &Connection,
-    work: impl Future<Output = lapin::Result<T>>,
-) -> Result<T, RabbitError> {
-    let mut work = std::pin::pin!(work);
-    loop {
-        match tokio::time::timeout(BROKER_DEADLINE, &mut work).await {
-            Ok(outcome) => return Ok(outcome?),
-            Err(_) if connection.status().blocked() => {
-                tracing::warn!(
-                    "RabbitMQ is low on memory or disk space and is blocking publishes; messages wait in their topics"
-                );
-            }
-            Err(_) => return Err(RabbitError::Late { what }),
-        }
-    }
-}
-
 /// Waits until a connection is lost. The library does not wake everything that waits on it.
 pub(crate) async fn lost(connection: &Connection) -> RabbitError {
     while connection.status().connected() {

@@ -15,21 +15,12 @@ pub(crate) enum RabbitError {
     /// The connection is gone.
     #[error("the connection was lost")]
     Lost,
-    /// The broker took a message, and did not keep it.
-    #[error("the broker did not store a message in the queue {0:?}")]
-    NotStored(String),
     /// The broker ended the consumer, as it does when its queue is deleted.
     #[error("the broker cancelled the consumer; check that the queue still exists")]
     Cancelled,
-    /// A message was unroutable because its queue no longer exists.
-    #[error("the queue {0:?} is gone; it will be created again")]
-    QueueGone(String),
     /// The search for messages that the library cannot parse failed.
-    #[error("cannot park messages with unreadable properties: {0}")]
+    #[error("cannot set aside messages with unreadable properties: {0}")]
     Unreadable(#[from] std::io::Error),
-    /// The embedded queue refused.
-    #[error("the queue refused: {0}")]
-    Queue(String),
 }
 
 impl RabbitError {

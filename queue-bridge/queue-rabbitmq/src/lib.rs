@@ -1,5 +1,4 @@
-//! RabbitMQ for the queue-bridge, by lapin: as the backend that holds the messages ([`RabbitMq`]), or beside the embedded
-//! queue, which imports from it and exports to it ([`routes`]).
+//! RabbitMQ as the backend that holds the messages of the queue-bridge, by lapin.
 //!
 //! Always true:
 //! - connections and channels are supervised here and never recovered by the library, which duplicates bindings when it
@@ -13,7 +12,6 @@ mod connection;
 mod error;
 pub mod properties;
 mod raw_client;
-pub mod routes;
 mod topology;
 mod unreadable;
 

@@ -10,10 +10,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use basics::Timestamp;
 use lapin::BasicProperties;
-use lapin::protocol::basic;
 use lapin::types::{AMQPValue, FieldTable, LongString, ShortString, generation, parsing};
 use queue_engine::limits::FIELD_BYTES_MAX;
-use queue_engine::{Delivery, HeaderValue, NewMessage, When};
+use queue_engine::{HeaderValue, NewMessage, When};
 use serde_json::{Map, Number, Value};
 use std::io::Cursor;
 use std::time::Duration;
@@ -38,13 +37,11 @@ const PRIORITY: &str = "amqp-priority";
 /// Seconds since 1970.
 const TIMESTAMP: &str = "amqp-timestamp";
 /// Received but never sent: a broker refuses a user that is not the connection's own.
-pub(crate) const USER_ID: &str = "amqp-user-id";
+const USER_ID: &str = "amqp-user-id";
 /// The routing key of a message. It is no header at the broker, where it goes into the publish itself.
 pub const ROUTING_KEY: &str = "amqp-routing-key";
 /// Headers with which a publisher names additional queues. The broker has already applied them.
 pub(crate) const COPIES: [&str; 2] = ["CC", "BCC"];
-/// The size of an empty header frame: its kind, channel, length and end, and the message's class and length.
-const HEADER_FRAME_BYTES: usize = 20;
 /// The longest `expiration` in milliseconds. A broker closes the channel at a longer one.
 const EXPIRATION_MS_MAX: u128 = u32::MAX as u128;
 
@@ -211,22 +208,6 @@ pub(crate) struct Outgoing<'m> {
     pub(crate) keeps_routing_key: bool,
 }
 
-impl Outgoing<'_> {
-    pub(crate) fn new(delivery: &Delivery) -> Outgoing<'_> {
-        let message = &delivery.message;
-        let mut headers = message.headers();
-        headers.extend(message.ordering_key().map(|key| (ORDERING_KEY.to_owned(), HeaderValue::Text(key.to_owned()))));
-        Outgoing {
-            id: message.id(),
-            content_type: message.content_type(),
-            headers,
-            sequence: message.sequence(),
-            expires_in: delivery.expires_in,
-            keeps_routing_key: false,
-        }
-    }
-}
-
 /// The properties of a message that goes to the broker.
 pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
     let short = |text: &str| ShortString::truncated(text);
@@ -275,13 +256,6 @@ pub(crate) fn properties_of(message: Outgoing<'_>) -> BasicProperties {
     let sequence = message.sequence.to_string();
     table.insert(SEQUENCE_HEADER.into(), AMQPValue::LongString(sequence.into()));
     properties.with_headers(table)
-}
-
-/// The length of the frame for these properties, which brokers limit; an error if they cannot be encoded at all.
-pub(crate) fn header_frame_bytes(properties: &BasicProperties) -> Result<usize, String> {
-    let written = basic::gen_properties(properties)(Vec::new().into());
-    let (properties, _) = written.map_err(|error| format!("its headers do not fit into AMQP: {error:?}"))?.into_inner();
-    Ok(HEADER_FRAME_BYTES + properties.len())
 }
 
 /// The sequence of a returned message.

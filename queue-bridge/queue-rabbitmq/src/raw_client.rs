@@ -24,9 +24,6 @@ const QOS_OK: Method = [0, 60, 0, 11];
 const CONSUME: Method = [0, 60, 0, 20];
 const CONSUME_OK: Method = [0, 60, 0, 21];
 const DELIVER: Method = [0, 60, 0, 60];
-const GET: Method = [0, 60, 0, 70];
-const GET_OK: Method = [0, 60, 0, 71];
-const GET_EMPTY: Method = [0, 60, 0, 72];
 const ACK: Method = [0, 60, 0, 80];
 const METHOD_FRAME: u8 = 1;
 const FRAME_END: u8 = 0xce;
@@ -39,7 +36,7 @@ pub(super) struct RawClient(TcpStream);
 
 /// A message as the broker encodes it.
 pub(super) struct RawMessage {
-    /// The method `get-ok` or `deliver`, with delivery tag and routing key.
+    /// The method `deliver`, with delivery tag and routing key.
     pub(super) method: Vec<u8>,
     pub(super) properties: Vec<u8>,
     pub(super) payload: Vec<u8>,
@@ -69,17 +66,7 @@ impl RawClient {
         Ok(client)
     }
 
-    /// Fetches the next message of a queue, which keeps it until it is acknowledged.
-    pub(super) fn get(&mut self, queue: &str) -> io::Result<Option<RawMessage>> {
-        self.send(1, &[&GET, &[0, 0], &short(queue)?, &[0]])?;
-        let method = self.receive(&[GET_OK, GET_EMPTY])?;
-        if method.starts_with(&GET_EMPTY) {
-            return Ok(None);
-        }
-        self.content(method).map(Some)
-    }
-
-    /// Starts a consumer. A queue with a single active consumer refuses [`RawClient::get`].
+    /// Starts a consumer. A queue with a single active consumer refuses `basic.get`.
     pub(super) fn consume(&mut self, queue: &str, prefetch: u16) -> io::Result<()> {
         self.send(1, &[&QOS, &[0; 4], &prefetch.to_be_bytes(), &[0]])?;
         self.receive(&[QOS_OK])?;
@@ -111,7 +98,7 @@ impl RawClient {
 
     /// Acknowledges the message that came with a method.
     pub(super) fn ack(&mut self, method: &[u8]) -> io::Result<()> {
-        let delivery_tag = field::<8>(method, if method.starts_with(&DELIVER) { 5 + CONSUMER_TAG.len() } else { 4 })?;
+        let delivery_tag = field::<8>(method, 5 + CONSUMER_TAG.len())?;
         self.send(1, &[&ACK, &delivery_tag, &[0]])
     }
 

@@ -36,43 +36,31 @@ pub(super) async fn is_reported(events: impl Stream<Item = Event>) -> bool {
 pub(crate) struct Search {
     /// `None` at the end, and while a blocking thread has it.
     client: Option<RawClient>,
-    /// The queue to `get` from; `None` for a consumer.
-    queue: Option<String>,
     left: u32,
     /// The method of the message that was returned last.
     found: Option<Vec<u8>>,
 }
 
 impl Search {
-    /// Fetches up to `count` messages one by one.
-    pub(crate) async fn by_get(endpoints: &Endpoints, queue: &str, count: u16) -> io::Result<Search> {
-        let client = Some(connect(endpoints).await?);
-        Ok(Search { client, queue: Some(queue.to_owned()), left: count.into(), found: None })
-    }
-
     /// Fetches as a consumer. With the prefetch of the last consumer it takes all that that one returned, which keeps their
     /// order.
     pub(crate) async fn by_consumer(endpoints: &Endpoints, queue: &str, prefetch: u16) -> io::Result<Search> {
         let (mut client, queue) = (connect(endpoints).await?, queue.to_owned());
         let client = blocking(move || client.consume(&queue, prefetch).map(|()| client)).await?;
-        Ok(Search { client: Some(client), queue: None, left: 10 * u32::from(prefetch), found: None })
+        Ok(Search { client: Some(client), left: 10 * u32::from(prefetch), found: None })
     }
 
     /// Acknowledges the message that it returned last, which the caller has kept elsewhere, and returns the readable
     /// properties and the payload of the next one.
     pub(crate) async fn next(&mut self) -> io::Result<Option<(BasicProperties, Vec<u8>)>> {
         let Some(mut client) = self.client.take() else { return Ok(None) };
-        let (queue, mut left, before) = (self.queue.clone(), self.left, self.found.take());
+        let mut left = self.left;
+        let before = self.found.take();
         let search = move || {
             before.iter().try_for_each(|method| client.ack(method))?;
             while left > 0 {
                 left -= 1;
-                let Some(message) = (match &queue {
-                    Some(queue) => client.get(queue)?,
-                    None => client.delivery()?,
-                }) else {
-                    break;
-                };
+                let Some(message) = client.delivery()? else { break };
                 if let Some(properties) = readable_form(&message) {
                     return Ok(Some((client, left, message, properties)));
                 }

@@ -32,8 +32,6 @@ const STEPS: &[(&str, &str, &str, u16)] = &[
     ("delete", SUBSCRIPTION, "", 204),
     ("delete", TOPIC, "", 204),
     ("get", TOPIC, "", 404),
-    ("get", "/api/v1/queue/routes", "", 200),
-    ("post", "/api/v1/queue/routes/retake", "", 404),
     ("get", "/api/v1/openapi.json", "", 200),
 ];
 

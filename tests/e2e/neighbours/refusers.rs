@@ -1,4 +1,4 @@
-//! A destination of telemetry, a webhook and a RabbitMQ. Each refuses some of what the witnesses send for now, and some for good.
+//! A destination of telemetry and a webhook. Each refuses some of what the witnesses send for now, and some for good.
 //!
 //! Always true: what they refuse for good is told by the content, so a message that is sent again is refused again.
 
@@ -15,15 +15,11 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::eventually;
-use testkit::rabbitmq::RabbitMq;
 
 /// Of this many the last is refused for good.
 const REFUSED_EVERY: usize = 7;
 /// Of this many requests one is refused for now.
 const LATER_EVERY: usize = 50;
-/// The broker refuses one of this many messages for its size, by closing the channel.
-const TOO_LARGE_EVERY: usize = 200;
-const BROKER_MESSAGE_BYTES_MAX: usize = 10_000;
 /// Longest wait until all that was accepted has come somewhere. After it the losses are counted.
 const SETTLED: Duration = Duration::from_secs(90);
 
@@ -34,23 +30,18 @@ pub(super) struct Refusers {
     webhook: SocketAddr,
     forwarded: Taken,
     pushed: Taken,
-    broker: RabbitMq,
 }
 
-/// Its messages go to the webhook, and through the broker to the topic `returned`.
+/// Its messages go to the webhook.
 pub(super) const TOPIC: &str = "/api/v1/queue/topics/witness";
 
 /// The payload of the message with this number.
 pub(super) fn message(number: usize) -> String {
-    let padding = if number % TOO_LARGE_EVERY == 10 { BROKER_MESSAGE_BYTES_MAX } else { 0 };
-    json!({ "n": number, "padding": "x".repeat(padding) }).to_string()
+    json!({ "n": number }).to_string()
 }
 
 impl Refusers {
-    pub(super) fn start(dir: &Path) -> Refusers {
-        let dir = dir.join("broker");
-        fs::create_dir(&dir).unwrap();
-        fs::write(dir.join("rabbitmq.conf"), format!("max_message_size = {BROKER_MESSAGE_BYTES_MAX}\n")).unwrap();
+    pub(super) fn start() -> Refusers {
         let (forwarded, pushed) = (Taken::default(), Taken::default());
         Refusers {
             // Records say "witness N", messages {"n": N}.
@@ -58,22 +49,7 @@ impl Refusers {
             webhook: serve("\"n\":", "415 Unsupported Media Type", &pushed),
             forwarded,
             pushed,
-            broker: RabbitMq::start(&dir).unwrap(),
         }
-    }
-
-    /// The value of `queue.rabbitmq`.
-    pub(super) fn broker_config(&self) -> serde_json::Value {
-        json!({
-            "url": self.broker.url(),
-            "export": [{ "tenant": "good", "topic": "witness", "routing_key": "through" }],
-            "import": [{ "tenant": "good", "queue": "through", "topic": "returned" }],
-        })
-    }
-
-    /// During a memory alarm the broker takes no message.
-    pub(super) fn set_broker_alarm(&self, is_on: bool) {
-        self.broker.control(&["set_vm_memory_high_watermark", if is_on { "0" } else { "0.6" }]).unwrap();
     }
 
     /// Has messages pushed to the webhook.
@@ -117,27 +93,25 @@ impl Refusers {
         let forwarded = self.forwarded.lock().unwrap().clone();
         let missing = found.iter().filter(|number| !forwarded.contains(number) && !kept.contains(number));
         lost.extend(missing.map(|number| format!("record {number} was not forwarded and is not kept")));
-        // Each message arrived on both ways, or is a dead letter there.
+        // Each message arrived at the webhook, or is a dead letter.
         let pushed = self.pushed.lock().unwrap().clone();
-        let returned = listed(place, "/api/v1/queue/topics/returned/messages", "messages");
-        for (subscription, arrived) in [("hook", pushed), ("rabbitmq", returned)] {
-            let dead = listed(place, &format!("{TOPIC}/subscriptions/{subscription}/dead-letters"), "dead_letters");
-            assert!(dead.len() <= PUBLISHED.load(Ordering::Relaxed) / REFUSED_EVERY, "{subscription} gave up {dead:?}");
-            let missing = (0..PUBLISHED.load(Ordering::Relaxed))
-                .filter(|number| !arrived.contains(number) && !dead.contains(number));
-            lost.extend(missing.map(|number| format!("{subscription}: message {number} neither arrived nor is dead")));
-        }
+        let dead = dead_letters(place);
+        let published = PUBLISHED.load(Ordering::Relaxed);
+        assert!(dead.len() <= published / REFUSED_EVERY, "the subscription gave up {dead:?}");
+        let missing = (0..published).filter(|number| !pushed.contains(number) && !dead.contains(number));
+        lost.extend(missing.map(|number| format!("message {number} neither arrived nor is dead")));
         lost
     }
 }
 
-/// The numbers of the messages on all pages of a list.
-fn listed(place: &Place, path: &str, field: &str) -> BTreeSet<usize> {
+/// The numbers of the webhook's dead letters.
+fn dead_letters(place: &Place) -> BTreeSet<usize> {
+    let path = format!("{TOPIC}/subscriptions/hook/dead-letters");
     let (mut numbers, mut from) = (BTreeSet::new(), Some(0));
     while let Some(first) = from {
         let page = ask(place.queue, &place.witness, "GET", &format!("{path}?limit=1000&from={first}"), b"").unwrap();
         let page = page.json().unwrap();
-        let messages = page[field].as_array().unwrap_or_else(|| panic!("{path}: {page}"));
+        let messages = page["dead_letters"].as_array().unwrap_or_else(|| panic!("{path}: {page}"));
         numbers.extend(messages.iter().filter_map(|message| usize::try_from(message["data"]["n"].as_u64()?).ok()));
         from = page["next"].as_u64().filter(|_| !messages.is_empty());
     }

@@ -8,11 +8,10 @@ use std::path::Path;
 const MARKER: &str = "quokkajinx";
 
 /// Parts of `outrigger.yaml`. `SECRET` stands for the secret.
-const SECTIONS: [&str; 14] = [
+const SECTIONS: [&str; 13] = [
     "cache:\n  backend:\n    timeout: 5s\n    url: redis://kim:SECRET@cache.example:6379/0\n  when_full: evict\n",
     "cache: { backend: { url: rediss://:SECRET@cache.example, timeout: 5s }, memory: 10% }\n",
     "queue:\n  backend:\n    prefetch: 10\n    url: amqp://kim:SECRET@a.example:5672,b.example/%2f?heartbeat=5\n",
-    "queue: { rabbitmq: { url: \"amqps://kim:SECRET@broker.example\", import: [{ queue: \"in\", topic: in }] } }\n",
     "queue:\n  backend:\n    url: kafka://kim:SECRET@kafka.example\n    kafka:\n      partitions: 3\n      properties:\n        \
      sasl.password: SECRET\n        ssl.key.password: 'SECRET'\n",
     "queue: { backend: { url: kafka://kafka.example, kafka: { properties: { sasl.password: SECRET }, partitions: 3 } } }\n",

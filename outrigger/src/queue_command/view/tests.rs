@@ -29,18 +29,3 @@ fn what_a_consumer_said_cannot_move_the_cursor_of_a_terminal() {
     let shown = dead_letters(&[completed(rest, letter)]);
     assert!(shown.contains("rejected") && !shown.contains('\u{1b}'), "{shown}");
 }
-
-#[test]
-fn a_route_shows_what_it_moved_refused_and_waits_for() {
-    let fields = [
-        json!({ "route": "in -> orders", "open": true, "moved": 9, "refused": 1, "parked": 1 }),
-        json!({ "route": "mails -> /out", "open": false, "moved": 0, "refused": 0, "parked": 0, "waiting_for": "no route to host" }),
-    ];
-    let shown = routes(&fields.map(|route| completed(json!({ "direction": "import", "topic": "t" }), route)));
-    let wanted = "\
-route          open  moved  refused  parked  waiting for
-in -> orders   yes       9        1       1  -
-mails -> /out  no        0        0       0  no route to host
-";
-    assert_eq!(shown, wanted);
-}

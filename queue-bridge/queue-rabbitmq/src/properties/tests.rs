@@ -136,7 +136,7 @@ fn a_delayed_message_of_celery_keeps_its_long_routing_key_for_consumers() {
     let headers = headers_of(&BasicProperties::default(), key);
     assert_eq!(text_of(&headers, "amqp-routing-key"), key);
     let back = forwarded(headers);
-    assert!(!back.headers().as_ref().unwrap().contains_key("amqp-routing-key"), "a route has its own");
+    assert!(!back.headers().as_ref().unwrap().contains_key("amqp-routing-key"), "it goes into the publish itself");
 }
 
 #[test]
@@ -167,22 +167,6 @@ fn values_that_are_no_text_can_be_read_as_json_too() {
         assert_eq!(value(header), Some(wanted), "{header:?}");
     }
     assert_eq!(value(b"\x08__data__x\x00\x00\x00\x02\x00\xff"), None, "bytes are in base64 alone");
-}
-
-#[test]
-fn the_length_of_a_frame_of_headers_is_known_before_it_is_sent() {
-    let long = vec![("h".to_owned(), HeaderValue::Text("x".repeat(200_000)))];
-    let bytes = header_frame_bytes(&forwarded(long)).unwrap();
-    assert!((200_000..200_200).contains(&bytes), "{bytes}");
-    let nul = Outgoing {
-        id: "a\0b",
-        content_type: "",
-        headers: Vec::new(),
-        sequence: 7,
-        expires_in: None,
-        keeps_routing_key: false,
-    };
-    assert!(header_frame_bytes(&properties_of(nul)).is_err(), "AMQP has no NUL in short texts");
 }
 
 #[test]
