@@ -5,7 +5,7 @@
 //! - a panic in a thread that must not limp on ([`ThreadKind::Writer`]) ends the process with code 70 and
 //!   the message of the panic; a panic elsewhere is logged and costs only that task.
 //!
-//! Start at [`Tasks::spawn`]; the order of stopping is [`drain_in_order`].
+//! Start at [`Tasks::spawn`].
 
 use parking_lot::Mutex;
 use std::cell::Cell;
@@ -60,20 +60,6 @@ impl Shutdown {
 impl Default for Shutdown {
     fn default() -> Self {
         Shutdown::new()
-    }
-}
-
-/// Waits for SIGTERM or SIGINT and names the one that came.
-///
-/// # Errors
-/// When the signal handlers cannot be installed.
-pub async fn termination_signal() -> io::Result<&'static str> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    tokio::select! {
-        _ = terminate.recv() => Ok("SIGTERM"),
-        _ = interrupt.recv() => Ok("SIGINT"),
     }
 }
 
@@ -205,35 +191,6 @@ async fn join_thread(name: &'static str, thread: JoinHandle<()>, deadline: Insta
         tracing::error!(thread = name, "thread panicked");
     }
     true
-}
-
-/// One step of shutdown: a component that must have stopped before the next one stops.
-pub struct Stage {
-    /// The component's name, as operators know it.
-    pub name: &'static str,
-    /// How long it may take.
-    pub within: Duration,
-    /// Stops it and waits for the end.
-    pub stop: BoxFuture<'static, ()>,
-}
-
-/// Stops the stages one after another, in the order data flows; returns those that missed their deadline.
-///
-/// A late stage is abandoned: its data is in the write-ahead log.
-pub async fn drain_in_order(stages: Vec<Stage>) -> Vec<&'static str> {
-    let mut late = Vec::new();
-    for stage in stages {
-        let started = Instant::now();
-        let is_done = tokio::time::timeout(stage.within, stage.stop).await.is_ok();
-        let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        if is_done {
-            tracing::debug!(stage = stage.name, took_ms, "stopped");
-        } else {
-            tracing::warn!(stage = stage.name, took_ms, "shutdown of a task timed out; continuing without it");
-            late.push(stage.name);
-        }
-    }
-    late
 }
 
 thread_local! {

@@ -100,27 +100,6 @@ async fn a_wish_to_stop_reaches_who_waits_and_who_comes_later() {
     assert!(shutdown.is_requested());
 }
 
-#[tokio::test]
-async fn stages_stop_one_behind_the_other_and_a_late_one_is_left_behind() {
-    let order = Arc::new(Mutex::new(Vec::new()));
-    let stage = |name: &'static str, within: Duration, is_stuck: bool| {
-        let order = Arc::clone(&order);
-        let stop = async move {
-            order.lock().push(name);
-            if is_stuck {
-                std::future::pending::<()>().await;
-            }
-        };
-        Stage { name, within, stop: Box::pin(stop) }
-    };
-    let stages =
-        vec![stage("listeners", DEADLINE, false), stage("admission", SHORT, true), stage("log", DEADLINE, false)];
-    let started = std::time::Instant::now();
-    assert_eq!(drain_in_order(stages).await, ["admission"]);
-    assert!(started.elapsed() >= SHORT && started.elapsed() < DEADLINE);
-    assert_eq!(*order.lock(), ["listeners", "admission", "log"]);
-}
-
 /// Tells a test process that it is a child, and what to do as one.
 const CHILD: &str = "OUTRIGGER_TASKS_TEST";
 

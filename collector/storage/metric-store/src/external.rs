@@ -31,9 +31,6 @@ pub trait ExternalSeriesStore: Debug + Send + Sync {
 /// The series of one tenant at one moment. Its methods block. When the database fails they return what they have, and
 /// [`ExternalSeries::is_incomplete`] is true; an error means that the query must stop.
 pub trait ExternalSeries: Debug + Send + Sync {
-    /// True without any sample.
-    fn is_empty(&self) -> bool;
-
     /// It has all batches of a collector with a lower sequence, and no other.
     fn next_sequence(&self, collector: CollectorId) -> u64;
 

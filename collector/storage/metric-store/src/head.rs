@@ -212,11 +212,6 @@ impl Head {
         used.max(table.sample_bytes as u64) > limit + limit / OVERFULL_SHARE
     }
 
-    /// True when a tenant had a sample recently.
-    pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
-        self.read().tenants.contains_key(&tenant)
-    }
-
     /// Marks what a snapshot taken now contains.
     pub(crate) fn moment(&self) -> Moment {
         let table = self.read();

@@ -89,12 +89,6 @@ fn hold(watch: &dyn QueryWatch, series: usize) -> Result<(), SeriesError> {
 }
 
 impl SeriesSnapshot {
-    /// False when the tenant has no series at all.
-    pub fn has_samples(&self) -> bool {
-        let has_external = self.external.as_ref().is_some_and(|external| !external.is_empty());
-        has_external || !self.parts.is_empty() || self.heads.iter().any(|(head, tenant, _)| head.has_tenant(*tenant))
-    }
-
     /// Adds the data of one collector, which has this number for the tenant.
     pub(crate) fn add<H>(
         &mut self,

@@ -94,11 +94,6 @@ impl Snapshot {
         self.environment.as_ref()
     }
 
-    /// The same snapshot with only some of its parts.
-    pub fn with_parts(&self, is_kept: impl Fn(&LivePart) -> bool) -> Snapshot {
-        Snapshot { parts: self.parts.iter().filter(|part| is_kept(part)).cloned().collect(), ..self.clone() }
-    }
-
     /// The batches in memory; those of one collector in the order of their arrival. Their times may overlap.
     pub fn batches(&self) -> &[Arc<Batch>] {
         &self.batches

@@ -58,10 +58,6 @@ impl ExternalSeriesStore for ClickHouseStore {
 }
 
 impl ExternalSeries for Series {
-    fn is_empty(&self) -> bool {
-        self.0.runs.is_empty()
-    }
-
     fn next_sequence(&self, collector: CollectorId) -> u64 {
         self.0.runs.iter().filter(|run| run.collector == collector).map(|run| run.next_sequence).max().unwrap_or(0)
     }
