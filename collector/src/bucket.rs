@@ -9,7 +9,7 @@ pub(crate) mod publish;
 use crate::config::BucketConfig;
 use crate::error::CollectorError;
 use basics::error_chain;
-use bucket::{Bucket, BucketError, FileCache};
+use bucket::{Bucket, FileCache};
 use service::{Environment, Shutdown};
 use std::time::Duration;
 
@@ -23,35 +23,23 @@ const ENDPOINT_ADVICE: &str =
 /// The pause between two checks of a store that is away.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What a process does with the bucket.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BucketUse {
-    ReadWrite,
-    ReadOnly,
-}
-
 /// The client and the cache of a configured bucket. Clones share them.
 #[derive(Debug, Clone)]
 pub(crate) struct OpenBucket {
     pub(crate) bucket: Bucket,
     pub(crate) cache: FileCache,
     pub(crate) config: BucketConfig,
-    pub(crate) used: BucketUse,
     is_probed: bool,
 }
 
 impl OpenBucket {
     /// Opens the client and the cache, and checks the store.
-    pub(crate) async fn open(
-        config: &BucketConfig,
-        used: BucketUse,
-        environment: &Environment,
-    ) -> Result<OpenBucket, CollectorError> {
+    pub(crate) async fn open(config: &BucketConfig, environment: &Environment) -> Result<OpenBucket, CollectorError> {
         let bucket = Bucket::open(&config.settings()?, &|name| std::env::var(name).ok())?;
         let dir = environment.data_dir.join(CACHE_DIR);
         let cache = FileCache::open(&dir, config.cache_size.0, bucket.clone(), environment.disk.clone())?;
-        let mut open = OpenBucket { bucket, cache, config: config.clone(), used, is_probed: false };
-        let probed = tokio::time::timeout(PROBE_WAIT_MAX, open.probe()).await;
+        let mut open = OpenBucket { bucket, cache, config: config.clone(), is_probed: false };
+        let probed = tokio::time::timeout(PROBE_WAIT_MAX, open.bucket.probe()).await;
         match probed {
             Ok(Ok(())) => open.is_probed = true,
             Ok(Err(error)) if !error.class().is_retryable() => return Err(error.into()),
@@ -68,7 +56,7 @@ impl OpenBucket {
     /// Checks a store that was away at the start, as soon as it answers.
     pub(crate) async fn probe_later(self, shutdown: Shutdown) {
         let probe = async {
-            while let Err(error) = self.probe().await {
+            while let Err(error) = self.bucket.probe().await {
                 if !error.class().is_retryable() {
                     return tracing::error!(error = error_chain(&error), "the bucket cannot be used");
                 }
@@ -78,19 +66,6 @@ impl OpenBucket {
         tokio::select! {
             () = probe, if !self.is_probed => {}
             () = shutdown.requested() => {}
-        }
-    }
-
-    async fn probe(&self) -> Result<(), BucketError> {
-        match self.used {
-            BucketUse::ReadWrite => self.bucket.probe().await,
-            BucketUse::ReadOnly => {
-                self.bucket.probe_reading().await?;
-                if self.bucket.folders(&replication::keys::collectors()).await.is_ok_and(|names| names.is_empty()) {
-                    tracing::warn!(url = %self.bucket.url(), "no collector has published to this URL yet; check its prefix");
-                }
-                Ok(())
-            }
         }
     }
 }

@@ -179,11 +179,11 @@ impl KnownCollectors for Others {
             let stored_until = Some(one.complete_until).filter(|time| ![Timestamp::MIN, Timestamp::MAX].contains(time));
             let (is_self, stored_until) =
                 (one.collector == self.0.collector, stored_until.map(service::json::Time::of));
-            Collector { name: one.name.clone(), is_self, state: state.to_owned(), problem: None, stored_until }
+            Collector { name: one.name.clone(), is_self, state: state.to_owned(), stored_until }
         };
         let mut collectors = Vec::from_iter(self.0.known.lock().iter().map(collector));
         collectors.sort_by(|one, other| one.name.cmp(&other.name));
-        Collectors { is_read_only: false, collectors }
+        Collectors { collectors }
     }
 }
 

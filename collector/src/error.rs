@@ -113,27 +113,6 @@ pub enum CollectorError {
         /// The directory.
         data_dir: std::path::PathBuf,
     },
-    /// A read-only process was started without a bucket.
-    #[error("--read-only requires a bucket; set --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
-    NoBucket,
-    /// A read-only process was given the data directory of a collector.
-    #[error(
-        "{} contains a collector's data, which --read-only would not show; set --data-dir to another directory, \
-         which is used only as a cache",
-        data_dir.display()
-    )]
-    NotACache {
-        /// The directory.
-        data_dir: std::path::PathBuf,
-    },
-    /// A read-only process cannot write to its data directory.
-    #[error("cannot prepare the directory {}", dir.display())]
-    Cache {
-        /// The directory.
-        dir: std::path::PathBuf,
-        /// The error of the disk.
-        source: std::io::Error,
-    },
     /// A rule of `collector.mask` cannot be compiled.
     #[error(transparent)]
     Mask(#[from] crate::config::InvalidMaskRule),
@@ -183,8 +162,6 @@ impl CollectorError {
             CollectorError::Renamed { .. } | CollectorError::Name { .. } => ErrorClass::Invalid,
             CollectorError::HalfRestored { .. } => ErrorClass::Invalid,
             CollectorError::FirstStart(_) => ErrorClass::Unavailable,
-            CollectorError::NoBucket | CollectorError::NotACache { .. } => ErrorClass::Invalid,
-            CollectorError::Cache { .. } => ErrorClass::Unavailable,
             CollectorError::SignIn(error) => error.class(),
             CollectorError::Listen(error) => error.class(),
             CollectorError::Thread { .. } => ErrorClass::Unavailable,

@@ -49,7 +49,6 @@ pub use metrics::Metric;
 pub use open_incident::OpenIncident;
 pub use openapi::openapi_document;
 pub use pipeline::{Signal, Telemetry};
-pub use read_only::{BucketReader, PreparedReader};
 pub use record_store::{PartId, RebuildReport, StoreCheck};
 pub use replication::{Adopted, Fetched};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};

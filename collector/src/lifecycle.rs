@@ -5,7 +5,7 @@
 //! the writers of ClickHouse, publisher.
 
 use crate::apps::WebApp;
-use crate::bucket::{BucketUse, OpenBucket, publish};
+use crate::bucket::{OpenBucket, publish};
 use crate::clickhouse::InClickHouse;
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
@@ -218,7 +218,7 @@ impl Collector {
         let sign_in = SignIn::open(&config.sign_in, &environment)?;
         let mut place = None;
         if let Some(bucket) = &config.bucket {
-            let open = OpenBucket::open(bucket, BucketUse::ReadWrite, &environment).await?;
+            let open = OpenBucket::open(bucket, &environment).await?;
             place = Some((publish::prepare(&open, &environment).await?, open));
         }
         let Environment { disk, clock, budget, salt_seed, .. } = &environment;
@@ -239,7 +239,7 @@ impl Collector {
         }
         let storage = bucket
             .as_ref()
-            .map(|bucket| Storage::of_bucket(&bucket.open))
+            .map(|bucket| Storage::Bucket(bucket.open.bucket.clone()))
             .or(clickhouse.as_ref().map(InClickHouse::storage));
         share::connect(storage, &components, &mut workers, &environment);
         components.book.awaits_own_metrics.store(true, Ordering::Release);

@@ -132,7 +132,7 @@ impl Listeners {
 }
 
 /// Binds the port that `key` configures.
-pub(crate) fn bind_one(
+fn bind_one(
     key: &'static str,
     address: &ListenAddress,
     config: &CollectorConfig,
@@ -143,7 +143,7 @@ pub(crate) fn bind_one(
 }
 
 /// The access control of the web UI and the API.
-pub(crate) fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessControl> {
+fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessControl> {
     let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
     let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));
     let guard = environment.guard.clone().with_names_in(access::routes_with_names());

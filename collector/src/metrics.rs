@@ -488,11 +488,6 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
     });
 }
 
-/// Registers the metrics of the bucket, for a process that has none of the others.
-pub(crate) fn show_bucket(registry: &Registry, open: OpenBucket) {
-    registry.source(move |samples| read_bucket(samples, &open));
-}
-
 /// Registers the metrics of writing to ClickHouse.
 pub(crate) fn show_clickhouse(registry: &Registry, presence: Presence, clock: Arc<dyn Clock>) {
     let started = clock.now();

@@ -58,8 +58,9 @@ impl OpenIncident {
         let address = listener.address();
         components.api.configure(|state| state.incident = Some(file.clone()));
         let web = WebApp::without_ingestion(&components, &config, address, environment)?;
-        let timing = HeaderValue::try_from(format!("incident;desc={}", file.end.0 / 1_000_000)).ok();
-        let app = ReadOnly { web, refusal: "an incident file is read-only", timing };
+        let timing = format!("incident;desc={}", file.end.0 / 1_000_000);
+        let timing = HeaderValue::try_from(timing).expect("a number is valid in a header");
+        let app = ReadOnly { web, timing };
         let guard = environment.guard.clone().with_names_in(access::routes_with_names());
         let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
         let front = Arc::new(front.refusing_with(Arc::new(access::refuse_on_web)));

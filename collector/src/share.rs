@@ -5,7 +5,6 @@
 //! on the document counts, and the local file is its copy. A start without either storage forgets the token, so what is saved
 //! meanwhile is carried over again.
 
-use crate::bucket::{BucketUse, OpenBucket};
 use crate::components::{Components, Workers};
 use alerts::{Leadership, LeadershipResources, Lease, LeaseDocument, LeaseRenewer, RuleSource};
 use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, error_chain, ignore_error};
@@ -25,9 +24,8 @@ const TOKEN_FORMAT: StateFormat =
     StateFormat { magic: *b"OTRBUCTK", version: 1, bytes_max: 8, layout: StateLayout::Single };
 /// The newest tokens that a document keeps. A data directory whose token was dropped adds its copy once more.
 const TOKENS_MAX: usize = 1024;
-/// How often the documents are read in ClickHouse, and by a read-only process. A collector reads its bucket until that succeeds once.
+/// How often the documents are read in ClickHouse. A collector reads its bucket until that succeeds once.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-const READ_ONLY_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The longest time for a change, with the attempts that other collectors' changes cost.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -39,7 +37,7 @@ const MALFORMED: (ErrorClass, &str) =
 /// Where the documents are.
 #[derive(Clone)]
 pub(crate) enum Storage {
-    Bucket(Bucket, BucketUse),
+    Bucket(Bucket),
     ClickHouse(Documents, Handle),
 }
 
@@ -55,8 +53,7 @@ pub(crate) struct LeaseRenewers(Handle, [LeaseRenewer<InClickHouse>; 3]);
 
 struct SharedFile {
     storage: Storage,
-    /// `None` in a read-only process.
-    token: Option<u64>,
+    token: u64,
     /// The document, and the version that the local entries follow. Held during requests, so versions are followed in order.
     document: Mutex<(Document, u64)>,
 }
@@ -90,10 +87,10 @@ pub(crate) fn connect(
         ignore_error(disk.remove_file(&data_dir.join(TOKEN_FILE)), "usually there is none");
         return;
     };
-    let token = (!matches!(storage, Storage::Bucket(_, BucketUse::ReadOnly))).then(|| token(environment));
+    let token = token(environment);
     let files = components.book.entries().into_iter().chain([components.views.entries()]).map(|local| {
         let document = match &storage {
-            Storage::Bucket(bucket, _) => {
+            Storage::Bucket(bucket) => {
                 Document::Bucket(replication::shared::Document::new(bucket.clone(), local.name(), clock.clone()).into())
             }
             Storage::ClickHouse(documents, _) => Document::ClickHouse(documents.named(local.name()).into()),
@@ -104,7 +101,7 @@ pub(crate) fn connect(
     });
     let entries = EntryFollower(storage.clone(), files.collect());
     let leases = match storage {
-        Storage::Bucket(..) => None,
+        Storage::Bucket(_) => None,
         Storage::ClickHouse(documents, runtime) => {
             Some(LeaseRenewers(runtime, lease_duties(&documents, components, workers, environment)))
         }
@@ -135,14 +132,10 @@ fn lease_duties(
 }
 
 impl Storage {
-    pub(crate) fn of_bucket(open: &OpenBucket) -> Storage {
-        Storage::Bucket(open.bucket.clone(), open.used)
-    }
-
     /// Runs requests to the storage on the calling thread.
     fn wait<T>(&self, work: impl Future<Output = T>) -> T {
         match self {
-            Storage::Bucket(bucket, _) => bucket.wait(work),
+            Storage::Bucket(bucket) => bucket.wait(work),
             Storage::ClickHouse(_, runtime) => tokio::task::block_in_place(|| runtime.block_on(work)),
         }
     }
@@ -219,13 +212,11 @@ impl EntryFollower {
                     tracing::warn!(document, error, "cannot read a shared document; its last copy stays in effect");
                 }
             }
-            let interval = match storage {
-                // No other process changes them.
-                Storage::Bucket(_, BucketUse::ReadWrite) if !are_failing.contains(&true) => return,
-                Storage::Bucket(_, BucketUse::ReadOnly) => READ_ONLY_POLL_INTERVAL,
-                Storage::Bucket(_, BucketUse::ReadWrite) | Storage::ClickHouse(..) => POLL_INTERVAL,
-            };
-            let pause = storage.wait(async { tokio::time::timeout(interval, stop.requested()).await });
+            // No other process changes the documents in a bucket.
+            if matches!(storage, Storage::Bucket(_)) && !are_failing.contains(&true) {
+                return;
+            }
+            let pause = storage.wait(async { tokio::time::timeout(POLL_INTERVAL, stop.requested()).await });
             ignore_error(pause, "the pause is over");
         }
     }
@@ -268,11 +259,10 @@ impl SharedFile {
             document.refresh().await?;
             let content = document.newest().1.map(|content| split(content).ok_or(ShareError::Malformed)).transpose()?;
             let (mut tokens, mut entries) = content.map_or((Vec::new(), None), |(tokens, rest)| (tokens, Some(rest)));
-            let Some(token) = self.token else { return Ok(entries) };
-            let is_joining = !tokens.contains(&token);
+            let is_joining = !tokens.contains(&self.token);
             if is_joining {
                 entries = Some(local.merged_into(entries.as_deref()).ok_or(ShareError::Malformed)?.into());
-                tokens.insert(0, token);
+                tokens.insert(0, self.token);
                 tokens.truncate(TOKENS_MAX);
             }
             let entries = entries.unwrap_or_default();
@@ -292,9 +282,7 @@ impl SharedEntries for SharedFile {
         local: &dyn TenantEntries,
         alter: &mut AlterEntries<'_>,
     ) -> Result<(), (ErrorClass, &'static str)> {
-        if self.token.is_none() {
-            return Err((ErrorClass::Forbidden, "this process is read-only; make the change on a collector"));
-        } else if matches!(&self.storage, Storage::Bucket(bucket, _) if bucket.is_away()) {
+        if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_away()) {
             return Err(AWAY);
         }
         let outcome = self.update(local, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await }).ok_or(AWAY)?;

@@ -76,13 +76,6 @@ impl Threads {
         started.map(|()| threads)
     }
 
-    /// For a read-only process: starts only the thread that follows shared entries. [`Threads::stop_parts`] ends it.
-    pub(crate) fn start_read_only(workers: Workers) -> Result<Threads, CollectorError> {
-        let threads = Threads::none(mpsc::channel(FAILURES_MAX).1);
-        workers.sharing.map_or(Ok(()), |sharing| threads.start_sharing(sharing))?;
-        Ok(threads)
-    }
-
     fn none(failed: mpsc::Receiver<CollectorError>) -> Threads {
         let [log, store, parts, publisher, forwarders] = std::array::from_fn(|_| Tasks::new());
         let (forwarders_stop, maintenance_stop, alerts_stop) = (Shutdown::new(), Arc::default(), Shutdown::new());

@@ -47,11 +47,11 @@ pub(crate) struct StartArgs {
     /// Path to the data directory; overrides `data_dir` in the configuration
     #[arg(long, visible_alias = "data", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
-    /// Also store data in this bucket (s3://BUCKET/PREFIX), and serve queries across all collectors that share it
+    /// Also store data in this bucket (s3://BUCKET/PREFIX)
     #[arg(long, value_name = "URL")]
     pub(crate) bucket: Option<String>,
-    /// Serve queries from the bucket without ingesting or changing anything; the data directory is only a cache
-    #[arg(long)]
+    /// Removed; it is parsed only so that the error can say what to use instead
+    #[arg(long, hide = true)]
     pub(crate) read_only: bool,
     /// Allow starting on data written by a later patch release, such as 0.1.0 after 0.1.1
     #[arg(long, env = "OUTRIGGER_ALLOW_DOWNGRADE")]

@@ -47,7 +47,7 @@ impl std::fmt::Display for Version {
     }
 }
 
-/// The directories in which the chosen services keep their data. A reader of a bucket has only a cache.
+/// The directories in which the chosen services keep their data.
 pub(crate) fn directories(data_dir: &Path, chosen: ServiceSelection) -> Vec<PathBuf> {
     let all = [
         (chosen.collector, data_dir.to_owned()),

@@ -7,7 +7,7 @@
 use crate::config::OutriggerConfig;
 use crate::failure::Failure;
 use cache_proxy::CacheProxy;
-use collector::{BucketReader, Collector, LocalBridges};
+use collector::{Collector, LocalBridges};
 use queue_bridge::QueueBridge;
 use service::{DataLock, Environment};
 use std::time::Duration;
@@ -18,15 +18,13 @@ pub(crate) struct ServiceSelection {
     pub(crate) collector: bool,
     pub(crate) cache_proxy: bool,
     pub(crate) queue_bridge: bool,
-    /// The web UI and the API on a bucket alone, in place of the collector.
-    pub(crate) reader: bool,
 }
 
 impl ServiceSelection {
     pub(crate) const ALL: ServiceSelection =
-        ServiceSelection { collector: true, cache_proxy: true, queue_bridge: true, reader: false };
+        ServiceSelection { collector: true, cache_proxy: true, queue_bridge: true };
     pub(crate) const NONE: ServiceSelection =
-        ServiceSelection { collector: false, cache_proxy: false, queue_bridge: false, reader: false };
+        ServiceSelection { collector: false, cache_proxy: false, queue_bridge: false };
 }
 
 /// Services whose ports are bound. Clients that connect wait until they are served.
@@ -34,7 +32,6 @@ pub(crate) struct PreparedServices {
     pub(crate) collector: Option<collector::Prepared>,
     pub(crate) cache_proxy: Option<cache_proxy::Prepared>,
     pub(crate) queue_bridge: Option<queue_bridge::Prepared>,
-    pub(crate) reader: Option<collector::PreparedReader>,
     lock: Option<DataLock>,
 }
 
@@ -43,7 +40,6 @@ pub(crate) struct Services {
     pub(crate) collector: Option<Collector>,
     cache_proxy: Option<CacheProxy>,
     queue_bridge: Option<QueueBridge>,
-    reader: Option<BucketReader>,
     _lock: Option<DataLock>,
 }
 
@@ -54,21 +50,12 @@ impl PreparedServices {
         config: &OutriggerConfig,
         environment: &Environment,
     ) -> Result<PreparedServices, Failure> {
-        if chosen.reader {
-            let refused = BucketReader::refuse_collector_data(&*environment.disk, &environment.data_dir);
-            refused.map_err(|error| Failure::of(error.class(), &error))?;
-        }
         // The collector's files are in the data directory itself; the other services lock their own subdirectories.
-        let lock = match chosen.collector || chosen.reader {
+        let lock = match chosen.collector {
             true => Some(DataLock::take(&environment.data_dir).map_err(|error| Failure::of(error.class(), &error))?),
             false => None,
         };
-        let mut services =
-            PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, reader: None, lock };
-        if chosen.reader {
-            let prepared = BucketReader::prepare(&config.collector, environment.clone()).await;
-            services.reader = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
-        }
+        let mut services = PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, lock };
         if chosen.cache_proxy {
             let prepared = CacheProxy::prepare(&config.cache, environment.clone()).await;
             services.cache_proxy = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
@@ -95,7 +82,6 @@ impl PreparedServices {
             collector: self.collector.map(collector::Prepared::serve),
             cache_proxy: self.cache_proxy.map(cache_proxy::Prepared::serve),
             queue_bridge: self.queue_bridge.map(queue_bridge::Prepared::serve),
-            reader: self.reader.map(collector::PreparedReader::serve),
             _lock: self.lock,
         }
     }
@@ -134,10 +120,9 @@ impl Services {
 
     /// Stops the collector; returns what missed the deadline.
     pub(crate) async fn stop_collector(&mut self, within: Duration) -> Vec<&'static str> {
-        match (self.collector.take(), self.reader.take()) {
-            (Some(collector), _) => collector.stop(within).await,
-            (None, Some(reader)) => reader.stop(within).await,
-            (None, None) => Vec::new(),
+        match self.collector.take() {
+            Some(collector) => collector.stop(within).await,
+            None => Vec::new(),
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::credentials::Credentials;
 use crate::data_version::{self, Downgrade};
 use crate::failure::Failure;
 use crate::services::{PreparedServices, ServiceSelection, Services};
-use crate::start_text::{CollectorFacts, ReaderFacts, StartFacts, program_name};
+use crate::start_text::{CollectorFacts, StartFacts, program_name};
 use basics::{ErrorClass, MemoryBudget, OsDisk};
 use service::clock::random_u64;
 use service::descriptors::{ConnectionPlan, raise_open_files_limit};
@@ -31,15 +31,14 @@ const BRIDGES_DEADLINE: Duration = Duration::from_secs(3);
 /// How long unfinished searches may delay the exit.
 const RUNTIME_DEADLINE: Duration = Duration::from_millis(200);
 
+const READ_ONLY_REMOVED: &str = "--read-only was removed; query the collector that writes to the bucket, or restore a \
+                                 stopped one with `outrigger data adopt NAME` and start it";
+
 /// Runs until the process is told to stop.
 pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Failure> {
-    let chosen = match (args.read_only, chosen.collector) {
-        (false, _) => chosen,
-        (true, true) => ServiceSelection { reader: true, ..ServiceSelection::NONE },
-        (true, false) => {
-            return Err(Failure::usage("--read-only applies only to the collector".to_owned()));
-        }
-    };
+    if args.read_only {
+        return Err(Failure::usage(READ_ONLY_REMOVED.to_owned()));
+    }
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
@@ -242,14 +241,8 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices
         bucket: bucket.zip(collector.name_in_bucket()).map(|(bucket, name)| (bucket.url.clone(), name.to_owned())),
     });
     let keys_bytes_max = config.cache.keys_bytes_max(memory_budget_bytes(config));
-    let reader = prepared.reader.as_ref().zip(bucket).map(|(reader, bucket)| ReaderFacts {
-        web: reader.address(),
-        bucket_url: bucket.url.clone(),
-        cache_bytes: bucket.cache_size.0,
-    });
     StartFacts {
         collector,
-        reader,
         embedded_cache: config.cache.backend.url.is_none().then_some((keys_bytes_max, config.cache.when_full)),
         cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::Prepared::addresses),
         queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::Prepared::addresses),
@@ -276,12 +269,11 @@ fn print_start(facts: &StartFacts) {
     let written = stdout.write_all(facts.text().as_bytes()).and_then(|()| stdout.flush());
     basics::ignore_error(written, "standard output is closed; the process runs anyway");
     let collector = facts.collector.as_ref().map(|collector| collector.addresses);
-    let web = collector.map(|addresses| addresses.web).or(facts.reader.as_ref().map(|reader| reader.web));
     tracing::info!(
         version = crate::VERSION,
         otlp_grpc = collector.map(|addresses| tracing::field::display(addresses.otlp_grpc)),
         otlp_http = collector.map(|addresses| tracing::field::display(addresses.otlp_http)),
-        web = web.map(tracing::field::display),
+        web = collector.map(|addresses| tracing::field::display(addresses.web)),
         cache = facts.cache_proxy.map(|addresses| tracing::field::display(addresses.resp)),
         cache_http = facts.cache_proxy.map(|addresses| tracing::field::display(addresses.http)),
         queue = facts.queue_bridge.map(|addresses| tracing::field::display(addresses.http)),

@@ -19,8 +19,6 @@ pub(crate) struct StartFacts {
     /// The memory limit for keys, and what happens when it is reached; `None` with a backend.
     pub(crate) embedded_cache: Option<(u64, cache_proxy::WhenFull)>,
     pub(crate) queue_bridge: Option<queue_bridge::Addresses>,
-    /// Set in a read-only process, which runs none of them.
-    pub(crate) reader: Option<ReaderFacts>,
     /// As an absolute path.
     pub(crate) data_dir: String,
     /// Where the configuration is from.
@@ -55,14 +53,6 @@ pub(crate) struct CollectorFacts {
     pub(crate) bucket: Option<(String, String)>,
 }
 
-/// Facts about a read-only process for the start text.
-#[derive(Debug, Clone)]
-pub(crate) struct ReaderFacts {
-    pub(crate) web: SocketAddr,
-    pub(crate) bucket_url: String,
-    pub(crate) cache_bytes: u64,
-}
-
 /// A line of the table: name, value, and the key that sets it.
 type Row = (&'static str, String, &'static str);
 
@@ -71,13 +61,6 @@ const FIRST_RECORD: &str = r#"{"resourceLogs":[{"resource":{"attributes":[{"key"
 
 const LAST_LINE: &str = "
 Press Ctrl-C to stop. Acknowledged data is kept across restarts.
-
-";
-
-const READ_ONLY: &str =
-    "This process does not ingest telemetry, evaluate rules or change data. Its data directory is only a cache.
-
-Press Ctrl-C to stop.
 
 ";
 
@@ -95,16 +78,9 @@ impl StartFacts {
     /// The text, with a final newline.
     pub(crate) fn text(&self) -> String {
         let version = crate::VERSION;
-        let mode = if self.reader.is_some() { ", read-only" } else { "" };
         let rows = self.rows();
         let table = Table::new(rows.iter().map(|(name, value, key)| [*name, value.as_str(), *key])).indent(2);
-        let mut text = format!("Outrigger {version} is running{mode}.\n\n{table}");
-        if let Some(reader) = &self.reader {
-            let page = self.local_url(reader.web);
-            return format!(
-                "{text}\nOpen {page} in a browser. It shows data from all collectors in the bucket.\n{READ_ONLY}"
-            );
-        }
+        let mut text = format!("Outrigger {version} is running.\n\n{table}");
         if let Some(collector) = &self.collector {
             let addresses = &collector.addresses;
             match &collector.oidc {
@@ -149,15 +125,6 @@ impl StartFacts {
                 rows.push(("bucket", url, "collector.bucket.url"));
                 rows.push(("name in bucket", name, "collector.bucket.name"));
             }
-        }
-        if let Some(ReaderFacts { web, bucket_url, cache_bytes }) = &self.reader {
-            rows.push(("web UI, API", self.url(*web), "collector.http.listen"));
-            rows.push(("bucket", bucket_url.clone(), "collector.bucket.url"));
-            rows.push((
-                "bucket cache",
-                format!("at most {}", basics::ByteSize(*cache_bytes).rounded()),
-                "collector.bucket.cache_size",
-            ));
         }
         if let Some(cache) = &self.cache_proxy {
             let scheme = if self.has_tls { "rediss" } else { "redis" };

@@ -1,4 +1,4 @@
-//! Real collectors and read-only processes on a bucket that can lie. This file is the harness; the tests are in `bucket/`.
+//! Real collectors on a bucket that can lie. This file is the harness; the tests are in `bucket/`.
 //!
 //! The name of a process is also its access key, so a test can cut the link of one process alone.
 
@@ -11,7 +11,6 @@ use std::time::Duration;
 use tempfile::TempDir;
 use testkit::DEADLINE;
 use testkit::api_client::search_all;
-use testkit::http_client::get;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::s3::{BUCKET, Lie, LyingBucket, Requests};
 use tests::object_store::{PREFIX, Store};
@@ -89,18 +88,6 @@ impl<S: Store> Fleet<S> {
     #[track_caller]
     fn start(&self, name: &str, settings: &str) -> OutriggerProcess {
         start(&self.plan(name, settings))
-    }
-
-    /// Starts `outrigger --read-only`, and waits until it answers.
-    #[track_caller]
-    fn start_reader(&self, machine: &str) -> OutriggerProcess {
-        let mut plan = self.plan(machine, "");
-        plan.wrapper.extend(["sh", "-c", "exec \"$0\" --read-only \"$@\""].map(str::to_owned));
-        let mut process = OutriggerProcess::start(&plan).unwrap();
-        let web = process.web;
-        let responses = || Ok(get(web, "/api/v1/logs/search?limit=1", DEADLINE)?.status == 200);
-        process.wait_until("answered", DEADLINE, responses).unwrap_or_else(|error| panic!("{error}"));
-        process
     }
 
     /// Runs a command with the access key `operator`.

@@ -43,16 +43,13 @@ pub(crate) fn balanced_spans(process: &OutriggerProcess) -> LedgerAccount {
 #[track_caller]
 pub(crate) fn all_spans(process: &mut OutriggerProcess) -> Vec<Value> {
     let mut spans = Vec::new();
-    // A read-only process always reports that it lacks unsealed data.
-    let (address, is_read_only) = (process.web, process.printed().contains("running, read-only"));
+    let address = process.web;
     let look = || {
         let response = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
         spans = response.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
         // The last line says whether it is all.
         let end = spans.pop().unwrap_or_default();
-        let is_whole =
-            end["summary"]["cut_short"].is_null() || (is_read_only && end["summary"]["cut_short"] == "missing");
-        Ok(end["summary"].is_object() && is_whole)
+        Ok(end["summary"].is_object() && end["summary"]["cut_short"].is_null())
     };
     process.wait_until("given all spans", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
     spans

@@ -166,7 +166,7 @@ impl OutriggerProcess {
         let child = command.spawn().map_err(failed("start the process"))?;
         let [otlp_http, otlp_grpc, web] = [NOT_LISTENING; 3];
         let mut process = OutriggerProcess { child, started, log_path, earlier_bytes, otlp_http, otlp_grpc, web };
-        // The start text is written at once, and this is the only row that a read-only process has too.
+        // The start text is written at once, so one row stands for all.
         process.poll("printed its addresses", deadline, |process| {
             Ok((process.address("web UI, API") != NOT_LISTENING || !process.is_running()).then_some(()))
         })?;

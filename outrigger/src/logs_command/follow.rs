@@ -152,8 +152,7 @@ pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
 /// Like [`incomplete_text`], for the values of `cut_short` and `missing`.
 pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> String {
     let lacks = missing.iter().map(|missing| {
-        let whose =
-            missing.collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+        let whose = format!("collector {}", missing.collector);
         let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
         view::escaped(&format!("; data from {whose}{since} may be missing"))
     });

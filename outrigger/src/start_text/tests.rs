@@ -17,7 +17,6 @@ fn facts() -> StartFacts {
         keeps_own_logs: true,
     };
     StartFacts {
-        reader: None,
         collector: Some(collector),
         cache_proxy: Some(cache_proxy::Addresses {
             resp: "127.0.0.1:6380".parse().unwrap(),

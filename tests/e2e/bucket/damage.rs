@@ -1,12 +1,12 @@
 //! Objects that rot or vanish are named in responses, and never make a wrong one.
 
-use super::owner::{dir, has_uploaded_logs, local_parts};
+use super::owner::{adopt_into, dir, has_uploaded_logs, local_parts};
 use super::{Fleet, start};
-use crate::calls::{count, eventually, sees, send_logs};
+use crate::calls::{count, eventually, send_logs};
 use crate::endings::stopped_cleanly;
+use std::fs;
 use testkit::api_client::search_all;
 use testkit::outrigger_process::ProcessPlan;
-use testkit::s3::{Lie, Requests};
 use tests::oracle::check_kept;
 
 /// Flips one bit of an object.
@@ -34,22 +34,23 @@ mod suite_bucket {
     #[test]
     fn a_rotten_bit_in_a_part_or_a_log_object_is_named_and_costs_only_their_records() {
         let fleet = Fleet::new();
-        let (a, b) = (start(&sealing_plan(&fleet, "a", "")), fleet.start("b", "wait: true"));
+        let plan = sealing_plan(&fleet, "a", "local_size: 1B");
+        let (a, b) = (start(&plan), fleet.start("b", "wait: true"));
         send_logs(&a, &["sealed and rotten"]);
         eventually(&a, "uploaded a part", || has_uploaded_logs(&fleet, "a"));
         let part = log_parts(&fleet, "a").remove(0);
         fleet.send(&a, 1);
-        eventually(&a, "uploaded another part", || log_parts(&fleet, "a").len() == 2);
+        eventually(&a, "evicted both parts", || log_parts(&fleet, "a").len() == 2 && local_parts(&fleet, "a") == 0);
         stopped_cleanly(a);
         rot(&fleet, &part, 20);
-        let reader = fleet.start_reader("reader");
-        eventually(&reader, "named the damage", || {
-            let found = search_all(reader.web, "").unwrap();
+        fs::remove_dir_all(fleet.data_dir("a").join("bucket-cache")).unwrap();
+        let a = start(&plan);
+        eventually(&a, "named the damage", || {
+            let found = search_all(a.web, "").unwrap();
             found.cut_short.as_deref() == Some("damaged")
                 && check_kept(&fleet.history.so_far(), &found.records).is_whole()
         });
-        drop(reader);
-        rot(&fleet, &part, 20);
+        drop(a);
 
         let log_objects = || fleet.bucket.keys("fleet/collectors/b/log/");
         send_logs(&b, &["earlier"]);
@@ -66,12 +67,15 @@ mod suite_bucket {
         );
         // The refusal has not taken the name from the disk that still has the records.
         let b = start(&sealing_plan(&fleet, "b", "wait: true"));
-        let reader = fleet.start_reader("second");
-        eventually(&b, "repaired the loss with a part", || count(&reader, "earlier OR unsealed OR later") == 3);
+        eventually(&b, "uploaded a part", || has_uploaded_logs(&fleet, "b"));
+        stopped_cleanly(b);
+        adopt_into(&fleet, "b", "repaired");
+        let b = start(&fleet.plan_on("repaired", "b", ""));
+        eventually(&b, "repaired the loss with a part", || count(&b, "earlier OR unsealed OR later") == 3);
     }
 
     #[test]
-    fn evicted_parts_are_merged_and_deleted_while_a_reader_sleeps_and_it_reads_again() {
+    fn evicted_parts_are_merged_and_deleted() {
         let fleet = Fleet::new();
         let owner = start(&sealing_plan(&fleet, "a", "local_size: 1B, delete_after: 1s"));
         let add_part = || {
@@ -83,12 +87,6 @@ mod suite_bucket {
         };
         add_part();
         let first = log_parts(&fleet, "a").remove(0);
-        // The reader learns of the part and never gets it into its cache. Then it hears nothing more of the owner.
-        fleet.bucket.lie_to(Requests::of("reader").about("/files/logs-"), Lie::Refuse(404, "NoSuchKey"));
-        let reader = fleet.start_reader("reader");
-        sees(&reader, "a", "live");
-        fleet.bucket.lie_to(Requests::of("reader").about("/a/log/"), Lie::Down);
-        fleet.bucket.lie_to(Requests::of("reader").about("/a/state/"), Lie::Down);
         // Eight parts of one day are merged. A midnight among them takes more.
         for _ in 0..16 {
             if owner.printed().contains("parts merged") {
@@ -98,15 +96,5 @@ mod suite_bucket {
         }
         eventually(&owner, "deleted a merged part", || fleet.bucket.object(&first).is_none());
         fleet.shows_all(&owner);
-
-        let requests = || fleet.bucket.seen(&Requests::of("reader").about(&first)).len();
-        let before = requests();
-        eventually(&reader, "asked for the deleted part", || {
-            let found = search_all(reader.web, "").unwrap();
-            assert!(matches!(found.cut_short.as_deref(), Some("unreachable" | "missing")), "{found:?}");
-            requests() > before
-        });
-        fleet.mend("reader");
-        fleet.shows_all(&reader);
     }
 }

@@ -28,9 +28,7 @@ mod suite_bucket {
             });
             process
         });
-        let reader = fleet.start_reader("reader");
-        let finds = |query, records| eventually(&reader, "found the records", || count(&reader, query) == records);
-        finds("service=shop", 4);
+        assert_eq!([&a, &b].map(|process| count(process, "service=shop")), [2, 2]);
         // Retention is applied at the start, and then only once a minute.
         let shorten = |process, name| {
             stopped_cleanly(process);
@@ -41,11 +39,10 @@ mod suite_bucket {
             process
         };
         let a = shorten(a, "a");
-        finds("old", 1);
-        assert_eq!((count(&a, "old"), log_parts(&fleet, "b").len()), (0, 2));
+        assert_eq!((count(&a, "old"), count(&b, "old"), log_parts(&fleet, "b").len()), (0, 1, 2));
         let b = shorten(b, "b");
-        finds("old", 0);
-        assert_eq!([&a, &b, &reader].map(|process| count(process, "new")), [1, 1, 2]);
+        assert_eq!(count(&b, "old"), 0);
+        assert_eq!([&a, &b].map(|process| count(process, "new")), [1, 1]);
         assert_eq!([&a, &b].map(|process| process.printed().matches("parts expired").count()), [1, 1]);
         assert_eq!(fleet.bucket.seen(&Requests::of("a").about("collectors/b/")), []);
     }
@@ -79,7 +76,6 @@ mod suite_bucket {
         shows(&mut a, &["gone-a", "gone-b", "kept-a", "kept-b"]);
         assert_eq!(post(&a, "/api/v1/spans/delete", &json!({ "q": "load.id:gone*" }))["deleted"], 6);
         shows(&mut a, &["kept-a", "kept-b"]);
-        shows(&mut fleet.start_reader("reader"), &["kept-a", "kept-b"]);
         stopped_cleanly(a);
         shows(&mut restored(&fleet), &["kept-a", "kept-b"]);
     }

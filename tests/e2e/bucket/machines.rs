@@ -10,7 +10,6 @@ mod witness;
 
 use super::owner::adopt_into;
 use super::{Fleet, start};
-use crate::calls::count;
 use rustix::process::Signal;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -23,7 +22,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::s3::{Lie, Requests};
 use tests::environment::is_soak;
 use tests::network::{Cut, Network};
-use tests::object_store::{ObjectStore, READER, StoreKind};
+use tests::object_store::{ObjectStore, StoreKind};
 use tests::senders::exporters::Balancer;
 use tests::senders::start_time;
 use witness::{Load, Witness};
@@ -223,8 +222,6 @@ fn prove(kind: StoreKind, seed: u64) {
     }
     all.add(load.stop());
     machine.show(&all);
-    let reader = machine.fleet.start_reader(READER);
-    machine.wait_for("a read-only process to show records", || (count(&reader, "") > 0).then_some(()).ok_or("none"));
     let ([logs, spans, samples], repeats, took) = (all.record_counts(), all.repeat_count, begun.elapsed());
     println!(
         "{kind:?}, {took:.0?}: {logs} log records, {spans} spans and {samples} samples found once; {repeats} retries"

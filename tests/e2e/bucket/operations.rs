@@ -28,11 +28,10 @@ mod suite_bucket {
             let sample = fs::read(repository().join(format!("tests/formats/bucket-1/shared-{document}"))).unwrap();
             fleet.bucket.put(&format!("fleet/shared/{document}/0000000000000001"), &sample);
         }
-        for process in [fleet.start_reader("reader"), fleet.start("a", "")] {
-            eventually(&process, "shown the view and the saved rule", || {
-                ask(&process, "/api/v1/views")["views"][0]["path"] == "/ui/logs?q=declined"
-                    && ask(&process, "/api/v1/rules/saved")["yaml"].to_string().contains("Declined")
-            });
-        }
+        let process = fleet.start("a", "");
+        eventually(&process, "shown the view and the saved rule", || {
+            ask(&process, "/api/v1/views")["views"][0]["path"] == "/ui/logs?q=declined"
+                && ask(&process, "/api/v1/rules/saved")["yaml"].to_string().contains("Declined")
+        });
     }
 }

@@ -1,7 +1,7 @@
 //! What a collector acknowledged survives in the bucket: kills, cut links, lost disks, adoption and eviction.
 
 use super::{Fleet, start};
-use crate::calls::{ask, count, eventually, missing, post, send_json};
+use crate::calls::{ask, count, eventually, post, send_json};
 use crate::endings::{all_spans, balanced, stopped_cleanly};
 use serde_json::json;
 use std::fs;
@@ -156,11 +156,8 @@ mod suite_bucket {
     use super::*;
 
     #[test]
-    fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
+    fn a_collector_is_restored_from_its_parts_with_its_views() {
         let fleet = Fleet::new();
-        let early = fleet.start_reader("early");
-        eventually(&early, "a warning of the empty bucket", || early.printed().contains("no collector has published"));
-        assert_eq!(early.terminate(DEADLINE).unwrap().code(), Some(0));
         let plan = hasty_plan(&fleet, "a");
         let owner = start(&plan);
         fleet.send(&owner, 3);
@@ -169,17 +166,10 @@ mod suite_bucket {
         stopped_cleanly(restart_and_clean_up(&fleet, owner, &plan, &newest_log_object(&fleet)));
         fleet.lose_disk("a");
 
-        let mut reader = fleet.start_reader("reader");
-        fleet.shows_all(&reader);
-        shows_trace_and_gauge(&mut reader, &trace);
-        assert_eq!(missing(&reader), json!(["a"]), "it lacks what is not sealed");
-        eventually(&reader, "shown the view", || ask(&reader, "/api/v1/views")["views"][0]["name"] == "declined");
-        let deleted = fleet.run(&["delete", "logs", "load.id:*", "--yes", "--url", &format!("http://{}", reader.web)]);
-        assert!(String::from_utf8_lossy(&deleted.stderr).contains("read-only"), "{deleted:?}");
-        assert!(HttpConnection::connect(reader.otlp_http, DEADLINE).is_err(), "it takes no data");
-        let seen = fleet.bucket.seen(&Requests::of("reader"));
-        assert!(seen.iter().all(|seen| ["GET", "LIST"].contains(&seen.method.as_str())), "{seen:?}");
-        assert_eq!(reader.terminate(DEADLINE).unwrap().code(), Some(0));
+        let mut owner = restored(&fleet);
+        fleet.shows_all(&owner);
+        shows_trace_and_gauge(&mut owner, &trace);
+        eventually(&owner, "shown the view", || ask(&owner, "/api/v1/views")["views"][0]["name"] == "declined");
     }
 
     #[test]

@@ -82,7 +82,7 @@ fn check_lists_and_deletes(bucket: &Bucket) {
 /// The keys of the other checks were really restricted.
 fn check_permissions(store: &ObjectStore) {
     let (reader, stranger) = (client(store, READER, PREFIX), client(store, "a", "other"));
-    reader.wait(reader.probe_reading()).unwrap();
+    reader.wait(reader.folders(&key("contest"))).unwrap();
     assert!(reader.wait(reader.get(&key("contest/1"), 1)).unwrap().is_some());
     assert_eq!(reader.wait(reader.get(&key("contest/2"), 1)).unwrap(), None);
     for bucket in [reader, stranger] {

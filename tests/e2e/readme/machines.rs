@@ -14,8 +14,7 @@ use tests::network::{HUB, Network, address_of};
 
 pub(super) const A: usize = 0;
 pub(super) const B: usize = 1;
-pub(super) const C: usize = 2;
-const HOST_NAMES: [&str; 3] = ["a collector.fleet outrigger.example", "b", "c"];
+const HOST_NAMES: [&str; 2] = ["a collector.fleet outrigger.example", "b"];
 
 pub(super) struct Machines {
     network: Network,
@@ -33,7 +32,7 @@ pub(super) struct Running {
 
 impl Machines {
     pub(super) fn new() -> Machines {
-        let machines = Machines { network: Network::enter(3), dir: tempfile::tempdir().unwrap(), exports: Vec::new() };
+        let machines = Machines { network: Network::enter(2), dir: tempfile::tempdir().unwrap(), exports: Vec::new() };
         let mut hosts = format!("127.0.0.1 localhost\n{HUB} minio\n");
         for (machine, names) in HOST_NAMES.iter().enumerate() {
             hosts += &format!("{} {names}\n", address_of(machine));

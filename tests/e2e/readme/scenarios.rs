@@ -3,7 +3,7 @@
 //! A test names every line of its page, so a new line fails it, and the compiler reports a line that is not run.
 
 use super::documentation;
-use super::machines::{A, B, C, Machines, Running};
+use super::machines::{A, B, Machines, Running};
 use rustix::process::Signal;
 use std::fs;
 use testkit::s3::LyingBucket;
@@ -129,7 +129,7 @@ mod suite_network {
     #[test]
     fn a_lost_machine_is_replaced_from_the_bucket_and_the_bucket_is_left_again() {
         let mut machines = Machines::new();
-        let [keys, start, restore, restart, fetch, read_only] = lines("docs/operations/high-availability.md");
+        let [keys, start, restore, restart, fetch] = lines("docs/operations/high-availability.md");
         let [resend] = lines("docs/operations/forwarding.md");
         let _bucket = LyingBucket::start_on(&format!("{HUB}:9000"));
         machines.write(A, "outrigger.yaml", "collector: { logs: { head_age: 1s } }");
@@ -143,9 +143,6 @@ mod suite_network {
         let first = machines.start(A, &start, PUBLISHING);
         machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from later"), "");
         let finds = |machine, text: &str| machines.repeat(machine, "outrigger logs hello", text);
-        let reader = machines.start(C, &read_only, "7070");
-        machines.repeat(C, "outrigger logs hello || true", "hello from before");
-        reader.interrupt();
         first.stop(Signal::TERM);
 
         machines.run(B, &restore, "");

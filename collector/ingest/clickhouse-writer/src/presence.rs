@@ -135,7 +135,7 @@ impl Presence {
         if let Ok(all) = Heartbeat::read_all(&self.client).await {
             let mut known = self.known.lock();
             let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
-            gone.for_each(|old| self.missing.clear(Some(&old.name)));
+            gone.for_each(|old| self.missing.clear(&old.name));
             *known = all;
         }
     }
@@ -147,8 +147,8 @@ impl Presence {
         for one in &*known {
             let since = Some(one.complete_until).filter(|time| *time > Timestamp::MIN);
             match self.is_overdue(one) {
-                true => self.missing.set(Missing { collector: Some(one.name.as_str().into()), since }),
-                false => self.missing.clear(Some(&one.name)),
+                true => self.missing.set(Missing { collector: one.name.as_str().into(), since }),
+                false => self.missing.clear(&one.name),
             }
         }
     }

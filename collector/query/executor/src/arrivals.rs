@@ -1,6 +1,6 @@
 //! A place in the order of arrival: one sequence for each collector.
 //!
-//! A collector that a cursor does not list was unknown, or still catching up, when the cursor was made. Its records count
+//! A collector that a cursor does not list was unknown when the cursor was made. Its records count
 //! from the time of the cursor on, so it neither floods a reader with its past nor has its new records skipped.
 //!
 //! Start at [`ArrivalCursor`].
@@ -37,9 +37,8 @@ impl ArrivalCursor {
 
     /// The place after all records of a snapshot that was taken at `now`. It is unknown during a replay.
     pub fn at_end(snapshot: &Snapshot, now: Option<Timestamp>) -> Option<ArrivalCursor> {
-        let is_known = |view: &&CollectorView| view.peer.is_none() || !view.is_catching_up;
         let newest = newest_sequences(snapshot);
-        let known = snapshot.collectors().iter().filter(is_known);
+        let known = snapshot.collectors().iter();
         let after = known.map(|view| (view.id, newest.get(&view.id).copied().unwrap_or(0))).collect();
         (!snapshot.is_replaying()).then_some(ArrivalCursor { after, since: now })
     }
@@ -49,7 +48,7 @@ impl ArrivalCursor {
         self.after.insert(position.collector, position.sequence);
     }
 
-    /// Moves past all new records of a snapshot. A replica may lag behind the cursor, so it never moves back.
+    /// Moves past all new records of a snapshot. A snapshot may lag behind the cursor, so it never moves back.
     #[must_use]
     pub fn past(&self, snapshot: &Snapshot) -> ArrivalCursor {
         let mut next = self.clone();

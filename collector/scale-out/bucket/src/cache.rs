@@ -136,17 +136,6 @@ impl FileCache {
         self.0.fetch_first_blocks(&self.0.object(key, bytes), fetch);
     }
 
-    /// Drops the copy of an object, because it is damaged or no longer needed. The next reader fetches it again.
-    pub fn forget(&self, key: &Key, bytes: u64) {
-        let object = self.0.object(key, bytes);
-        // The length is from the bucket, and may be absurd.
-        let state = self.0.state();
-        let cached: Vec<BlockId> =
-            state.on_disk.of_object(object.id).chain(state.in_memory.of_object(object.id)).collect();
-        drop(state);
-        cached.into_iter().for_each(|id| self.0.drop_block(id));
-    }
-
     /// The counters since the start.
     pub fn stats(&self) -> CacheStats {
         let state = self.0.state();

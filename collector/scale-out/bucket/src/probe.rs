@@ -15,7 +15,7 @@ impl Bucket {
     /// # Errors
     /// [`BucketError::IgnoresConditions`], or the first request that failed.
     pub async fn probe(&self) -> Result<(), BucketError> {
-        self.probe_reading().await?;
+        self.folders(&Key::join(&[FOLDER])?).await?;
         let key = Key::join(&[FOLDER, &format!("{:016x}", service::clock::random_u64())])?;
         let create = |writer: &'static str| self.create(&key, Bytes::from_static(writer.as_bytes()));
         let (first, second) = tokio::join!(create("first"), create("second"));
@@ -26,10 +26,5 @@ impl Bucket {
             return Err(BucketError::IgnoresConditions { url: self.url().to_string() });
         }
         deleted
-    }
-
-    /// Checks that the bucket exists and may be listed. It writes nothing.
-    pub async fn probe_reading(&self) -> Result<(), BucketError> {
-        self.folders(&Key::join(&[FOLDER])?).await.map(drop)
     }
 }

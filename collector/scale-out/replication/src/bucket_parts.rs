@@ -8,7 +8,7 @@ use model::Telemetry;
 use std::io;
 
 /// The parts of one store in the bucket.
-pub struct BucketParts {
+pub(crate) struct BucketParts {
     cache: FileCache,
     folder: Folder,
     signal: Telemetry,
@@ -16,7 +16,7 @@ pub struct BucketParts {
 
 impl BucketParts {
     /// The parts of `signal` in `folder`.
-    pub fn new(cache: FileCache, folder: Folder, signal: Telemetry) -> BucketParts {
+    pub(crate) fn new(cache: FileCache, folder: Folder, signal: Telemetry) -> BucketParts {
         BucketParts { cache, folder, signal }
     }
 }
@@ -30,10 +30,6 @@ impl RemoteParts for BucketParts {
         for file in files {
             self.cache.prefetch(&self.folder.part_file(self.signal, file), file.bytes, fetch_of(file));
         }
-    }
-
-    fn forget(&self, files: &[RemoteFile]) {
-        files.iter().for_each(|file| self.cache.forget(&self.folder.part_file(self.signal, file), file.bytes));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Publishes the data of a collector to a bucket, restores a collector from there, and shows its parts in a read-only process.
+//! Publishes the data of a collector to a bucket, and restores a collector from there.
 
 mod bucket_parts;
 pub mod format;
@@ -6,16 +6,13 @@ pub mod keys;
 pub mod limits;
 mod published;
 mod publisher;
-mod reader;
 mod restore;
 pub mod shared;
 
-pub use bucket_parts::BucketParts;
 pub use keys::Folder;
 pub use published::{LogEnd, ReadError, find_end, read_log, read_side_file, read_state};
 pub use publisher::{
     PublishError, PublishStatus, PublishedData, Publisher, PublisherSettings, has_published, note_start_without_bucket,
     published_name,
 };
-pub use reader::{PartsReader, ReadCollector, ReaderResources};
 pub use restore::{Adopted, Adoption, Fetched, evicted_parts, fetch, is_vacant};

@@ -50,11 +50,6 @@ pub(crate) const CLEAN_UP_INTERVAL_MAX: Duration = Duration::from_secs(900);
 /// Metrics that were not sealed for this long are made to. With any ingestion they are sealed every ten minutes.
 pub(crate) const IDLE_SEAL_AFTER: Duration = Duration::from_secs(1_200);
 
-/// How often a read-only process looks for new states.
-pub(crate) const READ_INTERVAL: Duration = Duration::from_secs(5);
-/// Most collectors that it reads. Beyond that, results say that not all collectors are known.
-pub(crate) const READ_COLLECTORS_MAX: usize = 256;
-
 /// How often a watched collector's next log object is asked for.
 pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a forced adoption tries to be faster than a running collector.

@@ -5,7 +5,7 @@
 
 use crate::batch::Batch;
 use crate::layout::Layout;
-use crate::merge::{from_sequence, merge, merge_count};
+use crate::merge::{merge, merge_count};
 use basics::{Reservation, TenantId};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
@@ -110,31 +110,6 @@ impl Head {
         self.counters.count(added, &charge);
         charges.push(charge);
         tenant.publish(kept_count, Arc::new(batch));
-    }
-
-    /// A head with the records from sequence `first` on, which takes over their charges. This head stays readable, but
-    /// takes no more writes.
-    pub(crate) fn split_off(&self, first: u64) -> Head {
-        let rest = Head::new(self.layout.clone());
-        for (id, snapshot) in self.snapshots() {
-            let charges = std::mem::take(&mut *self.tenant(id).charges.lock());
-            for (batch, mut charge) in snapshot.batches().iter().zip(charges) {
-                let (mut batch, sequences) = (batch.clone(), batch.sequence_range());
-                if sequences.end <= first {
-                    continue;
-                }
-                // Small batches were merged, so one may have records on both sides.
-                if sequences.start < first {
-                    batch = Arc::new(from_sequence(&self.layout, &batch, first));
-                    charge = Charge::settle(charge.reservation, Vec::new(), batch.memory_bytes());
-                }
-                let tenant = rest.tenant(id);
-                rest.counters.count(batch.len() as u64, &charge);
-                tenant.charges.lock().push(charge);
-                tenant.publish(usize::MAX, batch);
-            }
-        }
-        rest
     }
 
     /// What a tenant has at this moment.

@@ -27,9 +27,9 @@ pub mod limits;
 pub mod manifest;
 mod merge;
 pub mod merge_plan;
+mod missing;
 mod overhang;
 mod part;
-mod peer;
 pub mod retention;
 pub mod series;
 mod shred;
@@ -41,6 +41,7 @@ pub use head::{Head, HeadSnapshot, HeadStats};
 pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};
 pub use manifest::PartId;
+pub use missing::{Missing, MissingData};
 pub use overhang::Overhang;
 pub use part::stream_text;
 pub use part::{
@@ -48,13 +49,12 @@ pub use part::{
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,
     TableWriter, WrittenPart, write_part,
 };
-pub use peer::{Missing, MissingData, Peer, ReplicaList, Replicas};
 pub use shred::{BodyKey, BodyKind};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
     MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
-    SealReport, SealWriter, SeriesTombstones, SideFiles, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot,
-    TenantFiles, TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
+    SealReport, SealWriter, SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantFiles,
+    TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };
 pub use store::{HeldPart, HeldStore, evicted_files};
 

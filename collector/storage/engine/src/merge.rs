@@ -45,24 +45,13 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     for (batch, records) in batches.iter().enumerate() {
         sources.extend((0..records.len()).map(|row| SourceRow { batch, row }));
     }
-    batch_of(layout, batches, sources)
-}
-
-/// The records of a batch from this sequence on. There must be one.
-pub(crate) fn from_sequence(layout: &Layout, batch: &Batch, first: u64) -> Batch {
-    let rows = batch.sequences().iter().enumerate().filter(|(_, sequence)| **sequence >= first);
-    batch_of(layout, &[batch], rows.map(|(row, _)| SourceRow { batch: 0, row }).collect())
-}
-
-fn batch_of(layout: &Layout, batches: &[&Batch], mut sources: Vec<SourceRow>) -> Batch {
     let common: Vec<_> =
         batches.iter().map(|batch| (batch.times(), batch.sequences(), batch.stream_indexes())).collect();
     let position = |source: &SourceRow| (common[source.batch].0[source.row], common[source.batch].1[source.row]);
-    let is_in_order = sources.is_sorted_by_key(position);
-    if !is_in_order {
+    let is_concatenation = sources.is_sorted_by_key(position);
+    if !is_concatenation {
         sources.sort_by_key(position);
     }
-    let is_concatenation = is_in_order && sources.len() == batches.iter().map(|batch| batch.len()).sum::<usize>();
     let (streams, stream_maps) = join_streams(batches);
     let own = (0..layout.own_columns()).map(|column| {
         let columns: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(column)).collect();

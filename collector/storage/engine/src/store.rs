@@ -46,7 +46,7 @@ pub use live_part::LivePart;
 pub use merge::{MergeJob, MergeOutcome, MergeReport, MergedPart};
 pub use publish::{HeldPart, HeldStore, evicted_files};
 pub use records::{DeletedRecords, PartStore, RebuildReport, Records, StoreSnapshot, TenantFiles};
-pub use remote::{RemoteFile, RemoteParts, SideFiles};
+pub use remote::{RemoteFile, RemoteParts};
 pub use seal::{FrozenHead, SealReport, SealWriter};
 pub use tombstones::{orphan_tombstones, prepare_tombstones, tombstone_files};
 
@@ -70,8 +70,6 @@ pub struct Store<K: PartKind> {
     view: RwLock<View<K>>,
     /// `None` when the store keeps everything in memory.
     on_disk: Option<(StoreDir, Mutex<Durable>)>,
-    /// Where the parts of a replica are.
-    replica_dir: Option<StoreDir>,
     /// Charged for the buffers of seals and merges.
     budget: Option<MemoryBudget>,
     retention: OnceLock<RetentionRules>,
@@ -182,7 +180,6 @@ impl<K: PartKind> Store<K> {
             kind,
             view,
             on_disk: None,
-            replica_dir: None,
             budget: None,
             retention: OnceLock::new(),
             was_split_last: AtomicBool::new(false),

@@ -14,7 +14,7 @@
 //!   ([`MetricStore::read_newest`]) belongs to exactly that position;
 //! - an unreadable part fails only the queries that need it, with [`model::SeriesError::Damaged`].
 //!
-//! With a database, new samples go there instead of into parts (`external.rs`). A read-only process shows the parts of others (`replica.rs`).
+//! With a database, new samples go there instead of into parts (`external.rs`).
 //!
 //! Not done here: the write-ahead log, protocols, PromQL. The caller provides the threads: one writes, one seals and expires, one
 //! merges, and any number run queries.
@@ -29,7 +29,6 @@ mod head;
 pub mod limits;
 mod newest_file;
 mod open_samples;
-mod replica;
 mod seal;
 mod series_kind;
 mod snapshot;
@@ -41,7 +40,6 @@ pub use engine::series::stored_hash;
 pub use error::MetricStoreError;
 pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, StoredSamples};
 pub use head::HeadStats;
-pub use replica::MetricReplica;
 pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreSettings};
 

@@ -50,12 +50,6 @@ impl SeriesKind {
         SeriesKind { settings: settings.parts, context, order: Mutex::default(), hurried: AtomicU64::new(0) }
     }
 
-    /// The kind of a replica, which shares the cache of indexes.
-    pub(crate) fn for_replica(&self) -> SeriesKind {
-        let (order, hurried) = Default::default();
-        SeriesKind { settings: self.settings, context: self.context.clone(), order, hurried }
-    }
-
     /// The memory for writing one row group of a part with this many samples and series.
     fn group_bytes(&self, samples: u64, series: u64) -> u64 {
         let group_samples = samples.min(self.settings.group_samples as u64);

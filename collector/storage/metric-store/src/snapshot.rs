@@ -19,7 +19,7 @@ use crate::open_samples::OpenSamples;
 use crate::series_kind::{LiveSeriesPart, SeriesKind};
 use basics::{TenantId, TextHash, error_chain};
 use engine::manifest::PartEntry;
-use engine::series::{FoundRow, GroupFinder, LabelHash, PartDeletes, RowKinds};
+use engine::series::{FoundRow, GroupFinder, LabelHash, RowKinds};
 use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection,
@@ -34,15 +34,14 @@ use std::sync::Arc;
 /// The series of one tenant at one moment.
 #[derive(Default)]
 pub struct SeriesSnapshot {
-    /// Each with its number for the tenant, and the mark of what the snapshot contains.
+    /// Each with the tenant, and the mark of what the snapshot contains.
     heads: Vec<(Arc<Head>, TenantId, Moment)>,
     pub(crate) external: Option<Arc<dyn ExternalSeries>>,
     /// The hash by which heads and parts know their series.
     pub(crate) hash: LabelHash,
-    /// Collector by collector, in order of arrival.
+    /// In order of arrival.
     parts: Vec<Arc<LiveSeriesPart>>,
-    /// The tombstones of each collector, after the number of its first part.
-    deleted_series: Vec<(usize, SeriesTombstones)>,
+    deleted_series: SeriesTombstones,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     found: RwLock<Vec<Arc<Sources>>>,
@@ -89,29 +88,25 @@ fn hold(watch: &dyn QueryWatch, series: usize) -> Result<(), SeriesError> {
 }
 
 impl SeriesSnapshot {
-    /// Adds the data of one collector, which has this number for the tenant.
-    pub(crate) fn add<H>(
-        &mut self,
+    /// The heads and parts that a store has of a tenant.
+    pub(crate) fn new(
         tenant: TenantId,
-        heads: impl IntoIterator<Item = (Moment, Arc<Head>)>,
-        view: TenantView<SeriesKind, H>,
-    ) {
-        self.add_heads(tenant, heads);
-        self.deleted_series.push((self.parts.len(), view.deleted_series));
-        self.parts.extend(view.parts.iter().cloned());
-        self.quarantined.extend(view.quarantined);
+        view: TenantView<SeriesKind, (Moment, Arc<Head>)>,
+        hash: LabelHash,
+    ) -> SeriesSnapshot {
+        let mut snapshot = SeriesSnapshot {
+            hash,
+            parts: view.parts.iter().cloned().collect(),
+            deleted_series: view.deleted_series,
+            quarantined: view.quarantined,
+            ..SeriesSnapshot::default()
+        };
+        snapshot.add_heads(tenant, view.heads);
+        snapshot
     }
 
     pub(crate) fn add_heads(&mut self, tenant: TenantId, heads: impl IntoIterator<Item = (Moment, Arc<Head>)>) {
         self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
-    }
-
-    /// The tombstones that may hide samples of a part.
-    fn deletes_of(&self, part: u32) -> PartDeletes {
-        let part = part as usize;
-        let owner = self.deleted_series.iter().rfind(|(first, ..)| *first <= part);
-        let (_, tombstones) = owner.expect("the first collector's parts begin at 0");
-        tombstones.of_part(&self.parts[part])
     }
 
     /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
@@ -254,7 +249,7 @@ impl SeriesSnapshot {
         ahead.by_ref().take(PARTS_AHEAD).for_each(|part| part.prefetch_remote());
         for (number, part) in parts.iter().copied() {
             ahead.by_ref().take(1).for_each(|part| part.prefetch_remote());
-            let mut finder = match part.part().finder(selection, kinds, self.deletes_of(number)) {
+            let mut finder = match part.part().finder(selection, kinds, self.deleted_series.of_part(part)) {
                 Ok(finder) => finder,
                 Err(error) => {
                     self.miss_part(part, &error)?;

@@ -13,12 +13,11 @@ use crate::limits::{
     GROUP_SHARE_OF_BUDGET, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, SERIES_SHARE_OF_BUDGET, WRITE_BYTES_PER_SAMPLE,
 };
 use crate::newest_file;
-use crate::replica::MetricReplica;
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{Disk, MemoryBudget, SharedBytes, TenantId};
 use engine::series::{LabelHash, SeriesSettings};
-use engine::{Lifecycle, RemoteParts, Replicas, SealReport, Store, StoreBackup, StoreCheck};
+use engine::{Lifecycle, SealReport, Store, StoreBackup, StoreCheck};
 use model::SeriesSink;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,7 +57,6 @@ pub struct MetricStore {
     hash: LabelHash,
     budget: MemoryBudget,
     pub(crate) external: OnceLock<External>,
-    replicas: Replicas<MetricReplica>,
     refused_series: AtomicU64,
     refused_samples: AtomicU64,
     /// What the series of the active head took after the last write. Read without the head's lock.
@@ -85,15 +83,13 @@ impl MetricStore {
         let kind = SeriesKind::new(settings, hash.clone());
         let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
         let (refused_series, refused_samples, series_bytes, replay_budget_bytes) = Default::default();
-        let (dir, budget, (external, replicas)) = (dir.to_path_buf(), budget.clone(), Default::default());
         Ok(MetricStore {
             store,
             disk,
-            dir,
+            dir: dir.to_path_buf(),
             hash,
-            budget,
-            external,
-            replicas,
+            budget: budget.clone(),
+            external: OnceLock::new(),
             refused_series,
             refused_samples,
             series_bytes,
@@ -178,35 +174,17 @@ impl MetricStore {
         self.refused_samples.load(Ordering::Relaxed)
     }
 
-    /// The series of a tenant at this moment, including those of other collectors.
+    /// The series of a tenant at this moment, including those in a database.
     pub fn snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut snapshot = self.own_snapshot(tenant);
         self.external.get().into_iter().for_each(|external| external.add_to(&mut snapshot, tenant));
-        for (peer, replica) in self.replicas.all().iter() {
-            if let Some(tenant) = peer.tenant(tenant) {
-                replica.add_to(&mut snapshot, tenant);
-            }
-        }
         snapshot
     }
 
     /// Like [`MetricStore::snapshot`], for the series that this collector stores itself.
     pub fn own_snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
-        let mut view = self.store.tenant_view(tenant, |head| (head.moment(), head.clone()));
-        let mut snapshot = SeriesSnapshot::default();
-        snapshot.hash = self.hash.clone();
-        snapshot.add(tenant, std::mem::take(&mut view.heads), view);
-        snapshot
-    }
-
-    /// The replicas of other collectors that snapshots include.
-    pub fn replicas(&self) -> &Replicas<MetricReplica> {
-        &self.replicas
-    }
-
-    /// An empty replica, which shares the cache of indexes with this store.
-    pub fn new_replica(&self, remote: Arc<dyn RemoteParts>) -> MetricReplica {
-        MetricReplica::new(self.store.kind().for_replica(), remote, &self.budget)
+        let view = self.store.tenant_view(tenant, |head| (head.moment(), head.clone()));
+        SeriesSnapshot::new(tenant, view, self.hash.clone())
     }
 
     /// What the store holds in memory.

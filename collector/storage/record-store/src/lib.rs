@@ -30,7 +30,7 @@ pub use assemble::{NewRecords, ResolvedRecords, batches_of, first_sequence_of, p
 pub use columns::{AddedColumn, RecordColumns, SpanView};
 pub use engine::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use engine::{
-    LivePart, Missing, MissingData, PartId, PartSettings, PartStats, Peer, RebuildReport, SealReport, StoreBackup,
+    LivePart, Missing, MissingData, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup,
     StoreCheck, StoreError,
 };
 pub use external::{

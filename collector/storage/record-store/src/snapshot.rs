@@ -1,4 +1,4 @@
-//! The records of one tenant at one moment: those of this collector, and those of its peers.
+//! The records of one tenant at one moment: those of this collector, and those of all collectors in a database.
 //!
 //! Sequences and the ids of parts are unique within one collector only. Each batch and part therefore names its collector,
 //! and everything that is kept by sequence is kept for each collector, in a [`CollectorView`].
@@ -7,7 +7,7 @@ use crate::assemble::first_sequence_of;
 use crate::external::ExternalRecords;
 use basics::Timestamp;
 use engine::manifest::PartEntry;
-use engine::{Batch, HiddenSequences, LivePart, Peer};
+use engine::{Batch, HiddenSequences, LivePart};
 use model::{CollectorId, Environment, Signal, TimeRange};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -26,7 +26,7 @@ pub struct Snapshot {
     pub(crate) batches: Arc<[Arc<Batch>]>,
     pub(crate) parts: Arc<[Arc<LivePart>]>,
     pub(crate) collectors: Arc<[CollectorView]>,
-    pub(crate) quarantined: Arc<[(CollectorId, Arc<PartEntry>)]>,
+    pub(crate) quarantined: Arc<[Arc<PartEntry>]>,
     pub(crate) is_replaying: bool,
     pub(crate) environment: Option<Environment>,
     pub(crate) external: Option<Arc<dyn ExternalRecords>>,
@@ -37,8 +37,6 @@ pub struct Snapshot {
 pub struct CollectorView {
     /// The id in the positions of its records.
     pub id: CollectorId,
-    /// `None` for the collector of this process, and for one whose records are all in a database.
-    pub peer: Option<Arc<Peer>>,
     /// Its deleted records. Batches and parts may still hold them; answers must not.
     pub hidden: Arc<HiddenSequences>,
     /// Its log is still being read, so old records may yet appear.
@@ -104,7 +102,7 @@ impl Snapshot {
         &self.parts
     }
 
-    /// This collector, and then its peers.
+    /// This collector, and then the others in the database.
     pub fn collectors(&self) -> &[CollectorView] {
         &self.collectors
     }
@@ -115,8 +113,8 @@ impl Snapshot {
         &view.expect("a snapshot lists the collector of each batch and part").hidden
     }
 
-    /// The parts in quarantine, whose records are missing.
-    pub fn quarantined(&self) -> &[(CollectorId, Arc<PartEntry>)] {
+    /// The parts of this collector in quarantine, whose records are missing.
+    pub fn quarantined(&self) -> &[Arc<PartEntry>] {
         &self.quarantined
     }
 

@@ -1,7 +1,5 @@
 //! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
 
-mod replica;
-
 use crate::assemble::{NewRecords, assemble, position_of};
 use crate::columns::layout;
 use crate::external::ExternalStore;
@@ -10,8 +8,8 @@ use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
 use engine::retention::{DaysLeft, RetentionSettings};
 use engine::{
-    DeletedRecords, HeadStats, PartSettings, PartStats, PartStore, RebuildReport, Replicas, SealReport, StoreBackup,
-    StoreCheck, StoreError,
+    DeletedRecords, HeadStats, PartSettings, PartStats, PartStore, RebuildReport, SealReport, StoreBackup, StoreCheck,
+    StoreError,
 };
 use model::{CollectorId, Signal};
 use parking_lot::{Mutex, MutexGuard};
@@ -32,7 +30,6 @@ pub struct RecordStore {
     writing: Mutex<Writing>,
     is_replaying: AtomicBool,
     arrivals: Arc<ArrivalLog>,
-    replicas: Replicas<RecordStore>,
     /// The database that gets new records, and the position of the write-ahead log up to which it had them at the start.
     external: OnceLock<(Arc<dyn ExternalStore>, u64)>,
 }
@@ -105,7 +102,6 @@ impl RecordStore {
             writing: Mutex::new(writing),
             is_replaying: AtomicBool::new(false),
             arrivals: Arc::default(),
-            replicas: Replicas::default(),
             external: OnceLock::new(),
         }
     }
@@ -114,11 +110,6 @@ impl RecordStore {
     /// them there, from `position` on. Call it once, before the replay.
     pub fn continue_in(&self, external: Arc<dyn ExternalStore>, position: u64) {
         assert!(self.external.set((external, position)).is_ok(), "a store has one database");
-    }
-
-    /// Whether new records go to a database; see [`RecordStore::continue_in`].
-    pub fn has_external(&self) -> bool {
-        self.external.get().is_some()
     }
 
     /// What its records are.
@@ -212,46 +203,32 @@ impl RecordStore {
         self.parts.sealed().max(self.external.get().map_or(0, |(_, position)| *position))
     }
 
-    /// The records of a tenant, with those of all replicas. A tenant that never sent anything has none.
+    /// The records of a tenant, with those in the database. A tenant that never sent anything has none.
     pub fn snapshot(&self, tenant: TenantId) -> Snapshot {
-        let (mut batches, mut parts, mut quarantined) = (Vec::new(), Vec::new(), Vec::new());
-        let mut collectors: Vec<CollectorView> = Vec::new();
-        let replicas = self.replicas.all();
-        let of_peers = replicas.iter().map(|(peer, replica)| (&**replica, Some(peer), peer.tenant(tenant)));
-        for (store, peer, tenant) in std::iter::once((self, None, Some(tenant))).chain(of_peers) {
-            let id = store.collector();
-            // Two names with one id are copies of one data directory. Their records cannot be told apart.
-            if collectors.iter().any(|known| known.id == id) {
-                continue;
-            }
-            // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
-            let is_catching_up = store.is_replaying();
-            let mut hidden = Arc::default();
-            if let Some(tenant) = tenant {
-                let snapshot = store.parts.snapshot(tenant);
-                batches.extend(snapshot.batches().cloned());
-                parts.extend(snapshot.parts().iter().cloned());
-                quarantined.extend(snapshot.quarantined().iter().map(|part| (id, part.clone())));
-                hidden = snapshot.hidden().clone();
-            }
-            let (peer, arrivals) = (peer.cloned(), store.arrivals.clone());
-            collectors.push(CollectorView { id, peer, hidden, is_catching_up, arrivals });
-        }
+        // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
+        let is_replaying = self.is_replaying();
+        let stored = self.parts.snapshot(tenant);
+        let mut collectors = vec![CollectorView {
+            id: self.collector(),
+            hidden: stored.hidden().clone(),
+            is_catching_up: is_replaying,
+            arrivals: self.arrivals.clone(),
+        }];
         let external = self.external.get().map(|(external, _)| external.records(self.signal, tenant));
         for id in external.iter().flat_map(|external| external.newest_sequences().into_keys()) {
             if collectors.iter().all(|known| known.id != id) {
                 let (hidden, arrivals) = Default::default();
-                collectors.push(CollectorView { id, peer: None, hidden, is_catching_up: false, arrivals });
+                collectors.push(CollectorView { id, hidden, is_catching_up: false, arrivals });
             }
         }
         Snapshot {
             external,
             signal: self.signal,
-            batches: batches.into(),
-            parts: parts.into(),
-            is_replaying: collectors[0].is_catching_up,
+            batches: stored.batches().cloned().collect(),
+            parts: stored.parts().into(),
+            is_replaying,
             collectors: collectors.into(),
-            quarantined: quarantined.into(),
+            quarantined: stored.quarantined().into(),
             environment: None,
         }
     }
@@ -266,11 +243,6 @@ impl RecordStore {
                 all.restricted_to(&[], &[]).with_external(all.external().cloned())
             }
         }
-    }
-
-    /// The stores of the other collectors, whose records are in every snapshot.
-    pub fn replicas(&self) -> &Replicas<RecordStore> {
-        &self.replicas
     }
 
     fn writing(&self) -> MutexGuard<'_, Writing> {

@@ -56,7 +56,7 @@ impl DataGaps {
     /// Lists the collectors, for a JSON response.
     pub fn listed(&self) -> Vec<MissingCollector> {
         let listed = |Missing { collector, since }: &Missing| MissingCollector {
-            collector: collector.as_deref().map(str::to_owned),
+            collector: collector.to_string(),
             since: since.map(Time::of),
         };
         self.0.iter().map(listed).collect()
@@ -65,8 +65,10 @@ impl DataGaps {
     /// The same in words, one phrase for each collector.
     pub fn phrases(&self) -> Vec<String> {
         let phrase = |Missing { collector, since }: &Missing| {
-            let whose = collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
-            format!("data from {whose}{}", since.map(|since| format!(" since {since}")).unwrap_or_default())
+            format!(
+                "data from collector {collector}{}",
+                since.map(|since| format!(" since {since}")).unwrap_or_default()
+            )
         };
         self.0.iter().map(phrase).collect()
     }

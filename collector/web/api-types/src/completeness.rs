@@ -20,8 +20,8 @@ pub struct Completeness {
 /// Data of another collector that has not reached this one.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct MissingCollector {
-    /// The collector's name; null if the list of collectors could not be read from the bucket.
-    pub collector: Option<String>,
+    /// The collector's name.
+    pub collector: String,
     /// Data received from this time on may be missing; null if any of its data may be.
     pub since: Option<Time>,
 }

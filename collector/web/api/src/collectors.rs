@@ -5,11 +5,10 @@ use api_core::state::Routes;
 use api_types::collectors::Collectors;
 use axum::Json;
 use axum::extract::{FromRef, State};
-use service::Scope;
 use service::openapi::Operation;
 use std::sync::Arc;
 
-/// The collectors of a ClickHouse or a bucket, as this process knows them.
+/// The collectors of a ClickHouse, as this process knows them.
 pub trait KnownCollectors: Send + Sync {
     /// All of them, by name.
     fn collectors(&self) -> Collectors;
@@ -25,9 +24,6 @@ where
     routes.add(operation, show);
 }
 
-async fn show(State(known): State<Option<Arc<dyn KnownCollectors>>>, access: Access) -> Json<Collectors> {
-    let mut all = known.map_or(Collectors { is_read_only: false, collectors: Vec::new() }, |known| known.collectors());
-    // It may name objects of the bucket.
-    all.collectors.iter_mut().filter(|_| !access.allows(Scope::Admin)).for_each(|collector| collector.problem = None);
-    Json(all)
+async fn show(State(known): State<Option<Arc<dyn KnownCollectors>>>, _access: Access) -> Json<Collectors> {
+    Json(known.map_or(Collectors { collectors: Vec::new() }, |known| known.collectors()))
 }

@@ -115,7 +115,7 @@ impl Report {
         self.left_out.extend(self.cut_short.as_deref().map(incomplete));
         self.left_out.extend(self.missing.iter().map(|missing| {
             let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
-            format!("Data from {}{since} may be missing.", missing.collector.as_deref().unwrap_or("other collectors"))
+            format!("Data from {}{since} may be missing.", missing.collector)
         }));
         let Report { data, left_out, next, link, is_manual, .. } = self;
         let link = link.filter(|link| link.len() <= TOOL_HINT_BYTES_MAX);

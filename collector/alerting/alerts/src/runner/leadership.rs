@@ -156,8 +156,7 @@ impl Leased {
     fn note_missing(&mut self) {
         let (all, now_ms) = (self.resources.missing.within(TimeRange::ALL), self.now_ms());
         let named = all.iter().map(|missing| {
-            let whose =
-                missing.collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+            let whose = format!("collector {}", missing.collector);
             (whose, missing.since.map(|since| since.0.div_euclid(1_000_000)))
         });
         self.missing.update(named, now_ms);

@@ -162,8 +162,8 @@ impl Sources {
         };
         let is_selected =
             |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());
-        let has_damage =
-            AtomicBool::new(snapshot.quarantined().iter().any(|(collector, part)| is_selected(*collector, part)));
+        let own = snapshot.collectors()[0].id;
+        let has_damage = AtomicBool::new(snapshot.quarantined().iter().any(|part| is_selected(own, part)));
         let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
         let mut list =
             SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };

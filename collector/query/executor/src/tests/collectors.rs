@@ -1,14 +1,19 @@
 //! Records of three collectors whose sequences and part ids collide, against the naive reference and against one store.
+//!
+//! A database hands a scan the batches of several collectors. Here they come from three stores, and the suite `clickhouse` has the real one.
 
 use super::fixture::{NOW, TENANT, exact, new_logs, range, record, request_of, text, unlimited_guard};
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
-use engine::{Peer, RemoteFile, RemoteParts, SideFiles};
+use engine::{RemoteFile, RemoteParts};
 use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
-use std::collections::BTreeSet;
+use record_store::{
+    DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, NewRecords, PartSettings, RecordStore,
+    Selection, Snapshot,
+};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -20,10 +25,10 @@ use testkit::{generate, naive};
 
 /// The collector of the process is neither the first nor the last in the order of ids.
 const IDS: [CollectorId; 3] = [CollectorId(5), CollectorId(9), CollectorId(2)];
-/// Each collector has its own number for the tenant, and uses that of the next one for a stranger.
-const TENANTS: [TenantId; 3] = [TENANT, TenantId(17), TenantId(18)];
+/// Another tenant, which has a copy of each record.
+const STRANGER: TenantId = TenantId(17);
 
-/// The parts of a collector as others fetch them.
+/// The evicted parts of a collector.
 struct Remote {
     disk: FaultyDisk,
     /// The call of this number fails, and with `u64::MAX` all do.
@@ -48,10 +53,54 @@ impl RemoteParts for Remote {
     }
 }
 
-/// Three collectors. The first one is queried, and has a replica of each of the others.
+/// A database without records, which makes a snapshot list these collectors.
+#[derive(Debug, Clone)]
+struct KnownCollectors(Vec<CollectorId>);
+
+impl ExternalStore for KnownCollectors {
+    fn records(&self, _: Signal, _: TenantId) -> Arc<dyn ExternalRecords> {
+        Arc::new(self.clone())
+    }
+}
+
+impl ExternalRecords for KnownCollectors {
+    fn newest_sequences(&self) -> BTreeMap<CollectorId, u64> {
+        self.0.iter().map(|id| (*id, 0)).collect()
+    }
+
+    fn times(&self) -> Option<TimeRange> {
+        None
+    }
+
+    fn after(&self, _: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords> {
+        Arc::new(self.clone())
+    }
+
+    fn streams(&self, _: TimeRange, _: &dyn FetchWatch) -> Vec<Arc<Stream>> {
+        Vec::new()
+    }
+
+    fn keys(&self, _: TimeRange, _: &dyn FetchWatch) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn select(&self, _: Selection<'_>, _: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
+        None
+    }
+
+    fn delete(&self, _: &BTreeMap<CollectorId, Vec<u64>>, _: TimeRange) -> Result<(), DeleteFailure> {
+        Ok(())
+    }
+
+    fn is_incomplete(&self) -> bool {
+        false
+    }
+}
+
+/// Three collectors. The first one is queried.
 struct Fleet {
-    owners: [(RecordStore, Arc<Remote>); 3],
-    replicas: [Arc<RecordStore>; 2],
+    stores: [RecordStore; 3],
+    disks: [FaultyDisk; 3],
     /// The records that are not deleted.
     records: Vec<Record>,
 }
@@ -62,11 +111,9 @@ impl std::fmt::Debug for Fleet {
     }
 }
 
-fn open(id: CollectorId, signal: Signal) -> (RecordStore, Arc<Remote>) {
-    let (disk, settings) = (FaultyDisk::new(1), PartSettings { group_records: 5, ..PartSettings::SEALED });
-    let store = RecordStore::open_for(id, signal, Arc::new(disk.clone()), Path::new("/data"), settings).unwrap();
-    let (failing, calls, opened, prefetched) = Default::default();
-    (store, Arc::new(Remote { disk, failing, calls, opened, prefetched }))
+fn open(id: CollectorId, signal: Signal, disk: &FaultyDisk) -> RecordStore {
+    let settings = PartSettings { group_records: 5, ..PartSettings::SEALED };
+    RecordStore::open_for(id, signal, Arc::new(disk.clone()), Path::new("/data"), settings).unwrap()
 }
 
 fn request(signal: Signal, position: u64, records: &[Record]) -> NewRecords {
@@ -78,72 +125,62 @@ fn request(signal: Signal, position: u64, records: &[Record]) -> NewRecords {
 
 impl Fleet {
     fn new(signal: Signal) -> Fleet {
-        let owners = IDS.map(|id| open(id, signal));
-        let replicas = [1, 2].map(|peer| Arc::new(owners[0].0.new_replica(IDS[peer], owners[peer].1.clone())));
-        let fleet = Fleet { owners, replicas, records: Vec::new() };
-        (1..3).for_each(|peer| fleet.show(peer));
-        fleet
+        let disks = IDS.map(|_| FaultyDisk::new(1));
+        let stores = std::array::from_fn(|number| open(IDS[number], signal, &disks[number]));
+        Fleet { stores, disks, records: Vec::new() }
     }
 
-    fn show(&self, number: usize) {
-        let peer = Peer::new(format!("peer-{number}").into(), IDS[number]);
-        peer.set_tenants([(TENANT, TENANTS[number])].into());
-        self.owners[0].0.replicas().set(Arc::new(peer), self.replicas[number - 1].clone());
-    }
-
-    /// The stores that hold what a collector takes in.
-    fn stores(&self, number: usize) -> impl Iterator<Item = &RecordStore> {
-        std::iter::once(&self.owners[number].0).chain(number.checked_sub(1).map(|peer| &*self.replicas[peer]))
-    }
-
-    fn send(&mut self, number: usize, mut records: Vec<Record>, received: Timestamp) -> Vec<Record> {
-        let (signal, position) = (self.owners[0].0.signal(), self.owners[number].0.appended().max(1));
+    fn send(&mut self, number: usize, mut records: Vec<Record>, received: Timestamp) {
+        let store = &self.stores[number];
+        let position = store.appended().max(1);
         for (ordinal, record) in (0..).zip(&mut records) {
             record.observed = record.position.time;
             (record.position.sequence, record.position.collector) = (position << 20 | ordinal, IDS[number]);
         }
-        for store in self.stores(number) {
-            let new = |tenant, position| NewRecords { tenant, received, ..request(signal, position, &records) };
-            store.append(vec![new(TENANTS[number], position), new(TENANTS[(number + 1) % 3], position + 1)]);
-        }
-        self.records.extend(records.clone());
-        records
-    }
-
-    fn publish(&self, number: usize) {
-        let Some(replica) = self.stores(number).nth(1) else { return };
-        let disk = &self.owners[number].1.disk;
-        let state = engine::manifest::Manifest::open(Arc::new(disk.copy()), Path::new("/data")).unwrap().1;
-        let files = engine::tombstone_files(&state).into_iter();
-        let files = files.map(|path| (path.clone(), disk.bytes_of(&Path::new("/data").join(path)).into()));
-        replica.follow((*state).clone(), &SideFiles(files.collect())).unwrap();
+        let new = |tenant, position| NewRecords { tenant, received, ..request(store.signal(), position, &records) };
+        store.append(vec![new(TENANT, position), new(STRANGER, position + 1)]);
+        self.records.extend(records);
     }
 
     fn seal(&self, number: usize) {
-        self.owners[number].0.seal_all().unwrap();
-        self.publish(number);
+        self.stores[number].seal_all().unwrap();
     }
 
+    /// Deletes records of the first collector. Those of the others with the same sequences must stay.
     fn delete(&mut self, is_deleted: impl Fn(usize) -> bool) {
-        let (gone, kept): (Vec<_>, Vec<_>) = self.records.drain(..).enumerate().partition(|(at, _)| is_deleted(*at));
-        self.records = kept.into_iter().map(|(_, record)| record).collect();
-        let of = |number: usize| {
-            let positions = gone.iter().map(|(_, record)| record.position);
-            positions.filter(|position| position.collector == IDS[number]).map(|position| position.sequence).collect()
-        };
-        for (number, tenant) in TENANTS.into_iter().enumerate() {
-            self.owners[number].0.hide(tenant, of(number), (Timestamp(0), NOW), NOW).unwrap();
-            self.publish(number);
+        let mut sequences = Vec::new();
+        for (index, record) in std::mem::take(&mut self.records).into_iter().enumerate() {
+            if is_deleted(index) && record.position.collector == IDS[0] {
+                sequences.push(record.position.sequence);
+            } else {
+                self.records.push(record);
+            }
         }
+        self.stores[0].hide(TENANT, sequences, (Timestamp(0), NOW), NOW).unwrap();
     }
 
     fn snapshot(&self) -> Snapshot {
-        self.owners[0].0.snapshot(TENANT)
+        self.snapshot_of_first(IDS.len())
+    }
+
+    /// The records of the first `count` collectors, as one that knows no others sees them.
+    fn snapshot_of_first(&self, count: usize) -> Snapshot {
+        let mut batches = Vec::new();
+        let mut parts = Vec::new();
+        for store in &self.stores[..count] {
+            let snapshot = store.snapshot(TENANT);
+            batches.extend_from_slice(snapshot.batches());
+            parts.extend_from_slice(snapshot.parts());
+        }
+        // A store with a database takes no records, so a copy stands in for the first one. It has the deletes.
+        let queried = open(IDS[0], self.stores[0].signal(), &self.disks[0].copy());
+        queried.continue_in(Arc::new(KnownCollectors(IDS[..count].to_vec())), 0);
+        queried.snapshot(TENANT).restricted_to(&batches, &parts)
     }
 
     /// The same records in one store, in which they have the same order.
     fn in_one_store(&self) -> Snapshot {
-        let (store, mut records) = (RecordStore::new(self.owners[0].0.signal()), self.records.clone());
+        let (store, mut records) = (RecordStore::new(self.stores[0].signal()), self.records.clone());
         records.sort_by_key(|record| record.position);
         store.append(vec![request(store.signal(), 1, &records)]);
         store.snapshot(TENANT)
@@ -358,30 +395,18 @@ proptest! {
 #[test]
 fn a_collector_that_appears_later_gives_a_tail_its_new_records_and_not_its_past() {
     let moment = |seconds: i64| Timestamp(NOW.0 + seconds * 1_000_000_000);
-    for is_sealed_unseen in [false, true] {
-        let mut fleet = Fleet::new(Signal::Logs);
-        fleet.owners[0].0.replicas().remove("peer-1");
-        fleet.replicas[1].set_replaying(true);
-        let mut cursor = ArrivalCursor::at_end(&fleet.snapshot(), Some(NOW)).unwrap();
-        for peer in [1, 2] {
-            fleet.send(peer, vec![at(moment(-60).0, record("past"))], moment(-60));
-        }
-        assert_eq!(follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100), (Vec::new(), 0));
-        fleet.send(1, vec![at(moment(1).0, record("new")), at(moment(-90).0, record("new, and late"))], moment(1));
-        fleet.send(2, vec![at(moment(-30).0, record("late"))], moment(2));
-        if is_sealed_unseen {
-            fleet.replicas[0] = Arc::new(fleet.owners[0].0.new_replica(IDS[1], fleet.owners[1].1.clone()));
-            fleet.seal(1);
-        }
-        fleet.show(1);
-        assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["new", "new, and late"]);
-        fleet.replicas[1].set_replaying(false);
-        assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["late"]);
-    }
+    let mut fleet = Fleet::new(Signal::Logs);
+    let mut cursor = ArrivalCursor::at_end(&fleet.snapshot_of_first(1), Some(NOW)).unwrap();
+    fleet.send(1, vec![at(moment(-60).0, record("past"))], moment(-60));
+    fleet.seal(1);
+    assert_eq!(follow(&fleet.snapshot_of_first(1), &Filter::All, &mut cursor, 100), (Vec::new(), 0));
+    fleet.send(1, vec![at(moment(1).0, record("new")), at(moment(-90).0, record("new, and late"))], moment(1));
+    fleet.seal(1);
+    assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["new", "new, and late"]);
 }
 
 #[test]
-fn a_cursor_that_is_ahead_of_a_replica_repeats_nothing() {
+fn a_cursor_that_is_ahead_of_a_snapshot_repeats_nothing() {
     let mut fleet = Fleet::new(Signal::Logs);
     fleet.send(1, vec![record("seen elsewhere")], NOW);
     let mut cursor = ArrivalCursor::after(IDS[1], 3 << 20);
@@ -393,26 +418,39 @@ fn a_cursor_that_is_ahead_of_a_replica_repeats_nothing() {
     assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["new"]);
 }
 
-fn with_remote_parts(count: i64) -> Fleet {
+/// One record in the head of the first collector, and `count` evicted parts.
+fn with_remote_parts(count: i64) -> (Fleet, Arc<Remote>) {
     let mut fleet = Fleet::new(Signal::Logs);
-    fleet.send(0, vec![at(1, record("own timeout"))], NOW);
     for part in 1..=count {
-        fleet.send(1, (0..7).map(|row| at(part * 10 + row, record(&format!("timeout {row}")))).collect(), NOW);
-        fleet.seal(1);
+        fleet.send(0, (0..7).map(|row| at(part * 10 + row, record(&format!("timeout {row}")))).collect(), NOW);
+        fleet.seal(0);
     }
-    fleet
+    let disk = fleet.disks[0].copy();
+    // Opened again, so that nothing of the parts is cached.
+    fleet.disks[0] = disk.copy();
+    fleet.stores[0] = open(IDS[0], Signal::Logs, &fleet.disks[0]);
+    fleet.disks[0].remove_dir_all(Path::new("/data/parts")).unwrap();
+    let remote = Arc::new(Remote {
+        disk,
+        failing: AtomicU64::new(0),
+        calls: AtomicU64::new(0),
+        opened: Mutex::default(),
+        prefetched: Mutex::default(),
+    });
+    fleet.stores[0].parts().read_through(remote.clone());
+    fleet.send(0, vec![at(1, record("own timeout"))], NOW);
+    (fleet, remote)
 }
 
 #[test]
 fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
-    let fleet = with_remote_parts(20);
-    let remote = &fleet.owners[1].1;
+    let (fleet, remote) = with_remote_parts(20);
+    let snapshot = fleet.stores[0].snapshot(TENANT);
     let first = SearchRequest { limit: 10, ..request_of(Filter::All) };
     let want = fleet.matching(&Filter::All, TimeRange::ALL);
-    assert_eq!(search(&fleet.snapshot(), &first, &unlimited_guard()).unwrap().records, want[..10]);
+    assert_eq!(search(&snapshot, &first, &unlimited_guard()).unwrap().records, want[..10]);
     assert_eq!(remote.opened.lock().unwrap().len(), 4);
-    let (snapshot, guard) = (fleet.snapshot(), unlimited_guard());
-    scanning::prefetching(snapshot.parts().iter(), &guard).next();
+    scanning::prefetching(snapshot.parts().iter(), &unlimited_guard()).next();
     assert_eq!(remote.prefetched.lock().unwrap().len(), 4 + 9);
     for limit in [7, 28, 1_000] {
         assert_eq!(all_pages(&snapshot, SearchRequest { limit, ..first.clone() }), want);
@@ -424,15 +462,15 @@ fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
     let filter = search_lang::parse("timeout", NOW).unwrap();
     let mut failures = 0;
     for call in (1..40).chain([u64::MAX]) {
-        let fleet = with_remote_parts(2);
-        let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
-        fleet.owners[1].1.failing.store(call, Relaxed);
+        let (fleet, remote) = with_remote_parts(2);
+        let (snapshot, want) = (fleet.stores[0].snapshot(TENANT), fleet.matching(&filter, TimeRange::ALL));
+        remote.failing.store(call, Relaxed);
         let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
         assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
         failures += u32::from(result.cut_short.is_some());
         assert!(snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none()));
-        fleet.owners[1].1.failing.store(0, Relaxed);
+        remote.failing.store(0, Relaxed);
         assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");
     }
     assert!(failures > 4, "{failures}");

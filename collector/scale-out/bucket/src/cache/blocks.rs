@@ -24,7 +24,6 @@ pub(super) struct OnDisk {
 
 /// Blocks with their total size.
 pub(super) struct Blocks<T> {
-    /// Sorted, so that the blocks of one object are a range.
     entries: BTreeMap<BlockId, Entry<T>>,
     by_use: LruCache<BlockId, ()>,
     bytes: u64,
@@ -63,10 +62,6 @@ impl<T: Clone> Blocks<T> {
 
     pub(super) fn contains(&self, id: BlockId) -> bool {
         self.entries.contains_key(&id)
-    }
-
-    pub(super) fn of_object(&self, object: u128) -> impl Iterator<Item = BlockId> {
-        self.entries.range(BlockId { object, number: 0 }..=BlockId { object, number: u64::MAX }).map(|(id, _)| *id)
     }
 
     /// Returns a block, and makes it the last to be evicted.

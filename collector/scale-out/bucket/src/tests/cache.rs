@@ -1,5 +1,5 @@
 use super::{client, content, key};
-use crate::limits::BLOCK_BYTES;
+use crate::limits::{BLOCK_BYTES, MEMORY_BYTES_MAX};
 use crate::{Fetch, FileCache};
 use basics::{DiskFile, MIB};
 use bytes::Bytes;
@@ -104,9 +104,6 @@ fn the_cache_survives_a_restart_and_serves_no_torn_or_damaged_block() {
     fixture.read_all("a").unwrap();
     assert_eq!(fixture.fetches(), 4 + 3);
     fixture.wait_for_disk(4 * BLOCK_BYTES);
-    fixture.cache.forget(&key("a"), 4 * BLOCK_BYTES);
-    fixture.read_all("a").unwrap();
-    assert_eq!(fixture.fetches(), 4 + 3 + 4);
 }
 
 #[test]
@@ -166,16 +163,21 @@ fn an_open_file_keeps_no_block_in_memory() {
     let fixture = Fixture::new(100, 0);
     let file = fixture.open("a", Fetch::Ranges);
     fixture.read(&*file, 0, 10).unwrap();
-    fixture.cache.forget(&key("a"), 100);
+
+    // An object that fills the cache's memory evicts the block.
+    let mut large = vec![0; usize::try_from(MEMORY_BYTES_MAX).unwrap()];
+    fixture.store.put("fleet/large", &large);
+    let other = fixture.cache.file(&key("large"), MEMORY_BYTES_MAX, Fetch::Ranges).unwrap();
+    other.read_exact_at(&mut large, 0).unwrap();
+
     fixture.read(&*file, 10, 10).unwrap();
-    assert_eq!(fixture.fetches(), 2);
+    assert_eq!(fixture.store.seen(&Requests::all().about("fleet/a")).len(), 2);
 }
 
 #[test]
-fn an_absurd_length_fails_its_reads_and_is_forgotten_at_once() {
+fn an_absurd_length_fails_its_reads_after_few_requests() {
     let fixture = Fixture::new(100, MIB);
     let file = fixture.cache.file(&key("a"), u64::MAX, Fetch::Whole).unwrap();
     assert_eq!(file.read_exact_at(&mut [0; 8], u64::MAX - 8).unwrap_err().kind(), io::ErrorKind::Other);
-    fixture.cache.forget(&key("a"), u64::MAX);
     assert!(fixture.fetches() < 10, "{} requests", fixture.fetches());
 }

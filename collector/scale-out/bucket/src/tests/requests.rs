@@ -203,7 +203,6 @@ fn a_refusal_says_what_to_do() {
         let error = bucket.wait(bucket.probe()).unwrap_err();
         assert!(error.to_string().contains(advice) && !error.class().is_retryable(), "{error}");
     }
-    bucket.wait(bucket.probe_reading()).unwrap();
     let other = BucketSettings::at("s3://other", &store.endpoint()).unwrap();
     let other = Bucket::open(&other, &store.variables("a")).unwrap();
     assert!(other.wait(other.get(&key("x"), 1)).unwrap_err().to_string().contains("create it"));

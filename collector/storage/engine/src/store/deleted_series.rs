@@ -6,7 +6,7 @@
 //! Start at [`Store::hide_series`].
 
 use super::tombstones::{self, REMOVE_AFTER};
-use super::{LivePart, MergeOutcome, PartKind, SideFiles, Store, StoreError};
+use super::{LivePart, MergeOutcome, PartKind, Store, StoreError};
 use crate::limits::{HIDDEN_PER_DELETE_MAX, HIDDEN_RECORDS_MAX, SERIES_TOMBSTONES_WAITING};
 use crate::manifest::{ManifestState, PartEntry, Tombstone, TombstoneId};
 use crate::merge_plan::{Merge, MergeReason};
@@ -63,12 +63,6 @@ impl<K: PartKind<Part = SeriesPart>> Store<K> {
             durable.next_part_id = covered.fold(durable.next_part_id, u64::max);
         }
         Ok(self)
-    }
-
-    /// Makes a replica show the parts and tombstones of `state`. After an error nothing has changed.
-    pub fn follow_series(&self, state: ManifestState, side_files: &SideFiles) -> Result<(), StoreError> {
-        let deleted = SeriesTombstones::read(side_files, Path::new(""), &state)?;
-        self.follow_with(state, &|view| view.deleted_series = deleted.clone())
     }
 
     /// Fails if [`Store::hide_series`] would now refuse this many series.

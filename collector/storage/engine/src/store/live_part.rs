@@ -25,8 +25,6 @@ pub struct LivePart<P = Part> {
     /// It holds no record of this tombstone or an earlier one.
     free_of: AtomicU64,
     damage: OnceLock<String>,
-    /// Its cached files were dropped after damage, so further damage is in the bucket.
-    pub(super) was_refetched: bool,
     /// The memory that its index took when it was prefetched.
     pub(super) prefetched_bytes: OnceLock<u64>,
     /// Bounds for when its records expire.
@@ -54,7 +52,6 @@ impl<P> LivePart<P> {
             is_copied: AtomicBool::new(false),
             free_of: AtomicU64::new(0),
             damage: OnceLock::new(),
-            was_refetched: false,
             prefetched_bytes: OnceLock::new(),
             estimated_expiry: OnceLock::new(),
             exact_expiry: OnceLock::new(),

@@ -5,7 +5,6 @@
 //! Start at [`PartStore::append`] and [`PartStore::snapshot`].
 
 mod classes;
-mod follow;
 mod hide;
 mod prefetch;
 mod rebuild;

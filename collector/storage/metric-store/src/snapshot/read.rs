@@ -236,7 +236,9 @@ impl<'a> Reading<'a> {
         let (slot, part) = (&mut self.readers[number as usize], &*self.snapshot.parts[number as usize]);
         let opened = match slot {
             Some(opened) => Ok(opened),
-            none => part.part().reader(self.snapshot.deletes_of(number)).map(|reader| none.insert((reader, 0))),
+            none => {
+                part.part().reader(self.snapshot.deleted_series.of_part(part)).map(|reader| none.insert((reader, 0)))
+            }
         };
         let sized = opened.and_then(|opened| Ok((opened.0.row_bytes((group, row))?, opened)));
         let (row_bytes, (reader, reader_bytes)) = match sized {

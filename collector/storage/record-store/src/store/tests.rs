@@ -1,5 +1,4 @@
 mod memory;
-mod replica;
 
 use super::*;
 use basics::{MemoryBudget, Timestamp};

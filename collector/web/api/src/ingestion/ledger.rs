@@ -84,14 +84,12 @@ fn retention_of(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<Rete
 /// What a tenant has of a signal.
 fn own_storage(of: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
     let snapshot = of.store.snapshot_of(tenant);
-    // Like the ledger, this describes one collector.
-    let own = of.store.collector();
-    let parts = snapshot.parts().iter().filter(|part| part.part().collector() == own).map(|part| part.entry());
+    let parts = snapshot.parts().iter().map(|part| part.entry());
     let parts = PartsState {
         parts: parts.clone().count() as u64,
         records: parts.clone().map(|entry| entry.records).sum(),
         bytes: parts.map(|entry| entry.file_bytes()).sum(),
-        quarantined: snapshot.quarantined().iter().filter(|(collector, _)| *collector == own).count() as u64,
+        quarantined: snapshot.quarantined().len() as u64,
         damaged_indexes: 0,
         hidden_records: 0,
         bytes_per_day: None,

@@ -57,7 +57,7 @@ const EXAMPLE: Example =
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let description = format!(
-        "Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a \
+        "Each record is a `message` event with the record as `data` and its sequence as `id`; with ClickHouse, `id` has a \
          sequence for each collector, and any collector can continue from it. The other events are:\n\n\
          - `begin`, with `after`: where the stream starts.\n\
          - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query \

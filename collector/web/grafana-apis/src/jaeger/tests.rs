@@ -46,7 +46,7 @@ fn a_response_that_is_not_whole_says_so_beside_its_data() {
     let cut = json!(envelope(&DataGaps::default(), vec!["cart"], Some(CutShort::Deadline)));
     assert_eq!((&cut["data"], &cut["errors"][0]["code"]), (&json!(["cart"]), &json!(503)));
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
-    let lacks = DataGaps(vec![record_store::Missing { collector: Some("b".into()), since: None }]);
+    let lacks = DataGaps(vec![record_store::Missing { collector: "b".into(), since: None }]);
     let lacking = json!(envelope(&lacks, vec!["cart"], None));
     assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data from collector b may be missing" }]));
 }

@@ -91,7 +91,7 @@ fn with_a_bucket_any_collector_reads_the_id_that_another_wrote() {
 
 #[test]
 fn a_missing_collector_is_named_once_however_its_time_moves() {
-    let lacks = |since| DataGaps(vec![record_store::Missing { collector: Some("b".into()), since }]);
+    let lacks = |since| DataGaps(vec![record_store::Missing { collector: "b".into(), since }]);
     assert!(
         lacks(None).names_the_same_as(&lacks(Some(Timestamp(1))))
             && !lacks(None).names_the_same_as(&DataGaps::default())

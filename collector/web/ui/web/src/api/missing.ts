@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 
 export interface Missing {
-  collector: string | null;
+  collector: string;
   since: string | null;
 }
 

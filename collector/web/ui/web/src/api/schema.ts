@@ -966,7 +966,7 @@ export interface paths {
         };
         /**
          * Records as they arrive, as server-sent events
-         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with ClickHouse, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
@@ -1816,7 +1816,7 @@ export interface paths {
         };
         /**
          * Records as they arrive, as server-sent events
-         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with a bucket, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
+         * @description Each record is a `message` event with the record as `data` and its sequence as `id`; with ClickHouse, `id` has a sequence for each collector, and any collector can continue from it. The other events are:
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
@@ -3111,10 +3111,8 @@ export interface components {
         Collector: {
             is_self: boolean;
             name: string;
-            /** @description Why it is behind, if that is known. Requires the admin scope. */
-            problem?: string;
             /**
-             * @description `stopped`: shut down cleanly. `behind`: its data is overdue, or cannot be read.
+             * @description `stopped`: shut down cleanly. `behind`: its data is overdue.
              * @enum {string}
              */
             state: "live" | "stopped" | "behind";
@@ -3125,10 +3123,8 @@ export interface components {
             stored_until: string | null;
         };
         Collectors: {
-            /** @description Those that store in the same ClickHouse or, for a read-only process, in the bucket. Otherwise empty. */
+            /** @description Those that store in the same ClickHouse. Otherwise empty. */
             collectors: components["schemas"]["Collector"][];
-            /** @description This process only reads the sealed parts in a bucket, and is not in the list. */
-            is_read_only: boolean;
         };
         Compared: {
             /** @description Fields without a difference, each with its most frequent value. */
@@ -4330,8 +4326,8 @@ export interface components {
         };
         /** @description Data of another collector that has not reached this one. */
         MissingCollector: {
-            /** @description The collector's name; null if the list of collectors could not be read from the bucket. */
-            collector: string | null;
+            /** @description The collector's name. */
+            collector: string;
             /**
              * Format: date-time
              * @description Data received from this time on may be missing; null if any of its data may be.

@@ -2,13 +2,12 @@ import { expect, test } from 'vitest';
 import { firstPage } from '../frame/start';
 import { withOthers, type Collectors } from './collectors';
 
-function pageFor(is_self: boolean, is_read_only = false): string {
+function pageFor(is_self: boolean): string {
   const collectors: Collectors['collectors'] = [{ name: 'b', is_self, state: 'live', stored_until: null }];
-  return firstPage(withOthers(new Map([['logs', 0]]), { is_read_only, collectors }));
+  return firstPage(withOthers(new Map([['logs', 0]]), { collectors }));
 }
 
 test('the page greets with "nothing has arrived" only when no other collector may have anything', () => {
   expect(pageFor(true)).toBe('/welcome');
   expect(pageFor(false)).toBe('/services');
-  expect(pageFor(false, true)).toBe('/logs');
 });

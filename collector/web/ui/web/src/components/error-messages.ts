@@ -19,11 +19,6 @@ const KOREAN: [english: string, korean: string][] = [
   ],
   // A bucket or ClickHouse
   [
-    'this process is read-only; send changes and telemetry to a collector',
-    '이 프로세스는 읽기 전용입니다. 변경과 텔레메트리는 컬렉터로 보내세요',
-  ],
-  ['this process is read-only; make the change on a collector', '이 프로세스는 읽기 전용입니다. 컬렉터에서 변경하세요'],
-  [
     'the shared storage is not responding, so the change may not have been saved; try again',
     '공유 저장소가 응답하지 않아 변경 사항이 저장되지 않았을 수 있습니다. 다시 시도하세요',
   ],
@@ -301,10 +296,10 @@ export function korean(message: string): string | null {
 /** Returns a server message in the user's language. */
 export function translated(message: string): string {
   // The server adds this to "not found" while another collector is unreachable.
-  const [, before, whose] = /^(.*?); (data from (?:collector|other collectors).*) may be missing$/.exec(message) ?? [];
+  const [, before, whose] = /^(.*?); (data from collector .*) may be missing$/.exec(message) ?? [];
   if (language.value === 'ko' && before && whose) {
     const names = [...whose.matchAll(/data from collector (\S+)/g)].map(([, name]) => name).join(', ');
-    return `${translated(before)}. ${names ? `컬렉터 ${names}` : '다른 컬렉터'}의 데이터가 빠져 있을 수 있습니다`;
+    return `${translated(before)}. 컬렉터 ${names}의 데이터가 빠져 있을 수 있습니다`;
   }
   return (language.value === 'ko' && korean(message)) || message;
 }

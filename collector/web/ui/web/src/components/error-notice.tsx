@@ -20,8 +20,8 @@ const text = texts({
       limit: 'Some names are missing: the name index is full.',
     } as Record<string, string>,
     cutOther: 'Partial results: ',
-    lacks: (name: string | null, since: string | null) =>
-      `Data from ${name === null ? 'other collectors' : `collector ${name}`}${since === null ? '' : ` since ${since}`} may be missing.`,
+    lacks: (name: string, since: string | null) =>
+      `Data from collector ${name}${since === null ? '' : ` since ${since}`} may be missing.`,
   },
   ko: {
     silent: '서버가 응답하지 않습니다. 계속 다시 시도합니다.',
@@ -37,8 +37,8 @@ const text = texts({
       limit: '인덱스 한도를 넘어 일부 이름이 누락되었습니다.',
     } as Record<string, string>,
     cutOther: '일부 결과만 표시합니다: ',
-    lacks: (name: string | null, since: string | null) =>
-      `${name === null ? '다른 컬렉터' : `컬렉터 ${name}`}의 ${since === null ? '' : `${since} 이후 `}데이터가 누락되었을 수 있습니다.`,
+    lacks: (name: string, since: string | null) =>
+      `컬렉터 ${name}의 ${since === null ? '' : `${since} 이후 `}데이터가 누락되었을 수 있습니다.`,
   },
 });
 

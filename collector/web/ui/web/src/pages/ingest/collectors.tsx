@@ -1,4 +1,4 @@
-// The collectors of one ClickHouse or bucket, and how far each has stored its data.
+// The collectors of one ClickHouse, and how far each has stored its data.
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
 import type { Collectors } from '../../components/collectors';
@@ -51,14 +51,6 @@ export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
           ))}
         </tbody>
       </table>
-      {collectors.map(
-        (one) =>
-          one.problem && (
-            <p key={one.name}>
-              <b>{one.name}</b> {one.problem}
-            </p>
-          ),
-      )}
     </section>
   );
 }

@@ -66,8 +66,6 @@ const text = texts({
     walUsed: (used: string, limit: string) => `${used} of ${limit}`,
     damaged: 'Damaged',
     damagedParts: (parts: string) => `${plural(parts, 'part')} quarantined; run outrigger data check`,
-    readOnly: 'This collector is read-only',
-    readOnlyWhy: 'It serves the data that these collectors write to the bucket.',
     advice: 'Instrumentation issues',
     senders: 'Senders',
     service: 'Service',
@@ -112,8 +110,6 @@ const text = texts({
     walUsed: (used: string, limit: string) => `${limit} 중 ${used}`,
     damaged: '손상',
     damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
-    readOnly: '읽기 전용 컬렉터입니다',
-    readOnlyWhy: '아래 컬렉터가 버킷에 저장한 데이터를 조회합니다.',
     advice: '계측 개선 사항',
     senders: '수집 중인 서비스',
     service: '서비스',
@@ -139,20 +135,6 @@ export default function Ingest() {
     return () => clearTimeout(next);
   }, [value, error]);
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
-  if (value.shared.is_read_only) {
-    return (
-      <>
-        <div class="finding">
-          <h1>{text().readOnly}</h1>
-          <p>{text().readOnlyWhy}</p>
-        </div>
-        {error && <ErrorNotice error={error} again={again} />}
-        <CollectorTable collectors={value.shared.collectors} />
-        <Advice />
-        <Senders isReadOnly />
-      </>
-    );
-  }
   const causes = causesOf(refusedOf(value.accounts), value.refused);
   const lost = sum(value.accounts, lostOf);
   const isBalanced = value.accounts.every((account) => account.is_balanced);
@@ -399,7 +381,7 @@ async function sendersOf(chosen: Range, signal: AbortSignal): Promise<Sender[]> 
   return [...all.values()].sort((a, b) => b.records + b.spans - a.records - a.spans);
 }
 
-function Senders({ isReadOnly = false }) {
+function Senders() {
   const chosen = range();
   const { value, error, again } = useLoad(`${JSON.stringify(chosen)} ${now.value}`, (signal) =>
     sendersOf(chosen, signal),
@@ -413,11 +395,9 @@ function Senders({ isReadOnly = false }) {
         <div class="query-bar">
           <TimePicker />
         </div>
-        {!isReadOnly && (
-          <a class="act" href={href('/welcome')}>
-            {text().another}
-          </a>
-        )}
+        <a class="act" href={href('/welcome')}>
+          {text().another}
+        </a>
       </div>
       {error && <ErrorNotice error={error} again={again} />}
       {value?.length === 0 && <p class="remark">{text().none}</p>}

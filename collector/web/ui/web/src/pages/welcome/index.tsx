@@ -71,10 +71,6 @@ export default function Welcome() {
   const isEmpty = useRef<boolean | null>(null);
   if (state.value) isEmpty.current ??= total === 0;
   useEffect(() => {
-    if (state.value?.shared.is_read_only) {
-      go(href('/ingest'), 'replace');
-      return undefined;
-    }
     if (total > 0 && isEmpty.current) {
       go(href(firstPage(ofAll), { since: '15m' }), 'replace');
       return undefined;
