@@ -1,138 +1,63 @@
-//! `bench bucket`: what a bucket costs a collector, and how fast parts are read from it. The store is MinIO, 20 ms away.
+//! `bench bucket`: the time from a request to its acknowledgement, with `wait: true`. The store is MinIO, 20 ms away.
 //!
 //! Always true: a wrong count ends the run as failed. A figure that misses its goal does not.
 //!
-//! Start at [`run`]. Each figure has a file of its own.
+//! Start at [`run`].
 
-mod cold;
-mod cpu;
-mod settings;
 mod store;
-mod wait;
 
-pub use settings::{BucketSettings, Figure};
-
-use crate::day::{POLL_INTERVAL, TIMEOUT, now, yesterday};
-use crate::fleet::Fleet;
-use crate::load::Bodies;
-use crate::logs::fleet_of;
-use crate::process::{metric_of, syncs_of};
+use crate::day::{TIMEOUT, now, yesterday};
+use crate::figures::{millis, p50, p99};
+use crate::load::{Bodies, OverHttp, open_loop};
+use crate::process::syncs_of;
 use crate::report::{Report, scratch_dir};
 use model::Signal;
 use std::io;
-use std::path::PathBuf;
+use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 use store::{DELAY, Store};
-use tempfile::TempDir;
 use testkit::DEADLINE;
 use testkit::http_client;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
-/// The records that do not fill a head are sealed after this time. At the rate of [`cpu`], heads are full sooner.
-const SEAL_SOON: &str = "  logs: { head_age: 10s }\n";
+const GOAL_MS: f64 = 300.0;
+const REQUESTS: usize = 400;
+const RECORDS_PER_REQUEST: u64 = 100;
+/// It shares no rhythm with the interval of publishing.
+const INTERVAL: Duration = Duration::from_millis(23);
+/// Enough that a request never waits for a free connection.
+const SENDERS: usize = 32;
 
-/// The requests of a day, made once for all figures and builds.
-struct Load {
-    fleet: Fleet,
-    bodies: Bodies,
-    /// The time and the user of each record.
-    users: Vec<(i64, usize)>,
-}
-
-/// The measurement of one figure with one build.
-struct Run<'a> {
-    store: &'a Store,
-    report: &'a mut Report,
-    /// `None` is this build.
-    binary: Option<PathBuf>,
-    dir: TempDir,
-    figures: Vec<(&'static str, String)>,
-    syncs: u64,
-}
-
-/// Measures the figures that are wanted, and prints each with its goal.
-pub fn run(settings: &BucketSettings) -> io::Result<()> {
+/// Measures the latency, and prints it with its goal. `minio` is the binary of the store.
+pub fn run(minio: Option<&Path>) -> io::Result<()> {
     let scratch = scratch_dir()?;
-    let store = Store::start(settings.minio.as_deref(), scratch.path())?;
+    let store = Store::start(minio, scratch.path())?;
     let mut report = Report::begin("bucket", scratch.path());
     report.line(&format!("store: {}; each call waits {} ms more", store.version, DELAY.as_millis()));
-    let load = std::cell::LazyCell::new(|| Load::of(settings.records));
-    let (mut figures, mut syncs) = (Vec::new(), 0);
-    for figure in &settings.figures {
-        for binary in settings.before.iter().cloned().map(Some).chain([None]) {
-            let (dir, report) = (scratch_dir()?, &mut report);
-            let mut run = Run { store: &store, report, binary, dir, figures: Vec::new(), syncs: 0 };
-            match figure {
-                Figure::Cpu => cpu::measure(&mut run, &load, settings.rate),
-                Figure::Cold => cold::measure(&mut run, &load),
-                Figure::Wait => wait::measure(&mut run),
-            }?;
-            if run.binary.is_none() {
-                figures.extend(run.figures);
-                syncs += run.syncs;
-            }
-        }
-    }
-    report.end(&figures, syncs)
-}
 
-impl Load {
-    fn of(records: u64) -> Load {
-        let (fleet, mut users) = (fleet_of(records, yesterday()), Vec::new());
-        let bodies = (0..fleet.requests()).map(|number| {
-            let request = fleet.request(number);
-            users.extend(request.records.iter().map(|record| (record.time.0, record.user)));
-            request.body.into()
-        });
-        let bodies = Bodies::of(bodies.collect());
-        Load { fleet, bodies, users }
-    }
+    let dir = scratch_dir()?;
+    let collector_yaml = format!("  bucket: {{ url: \"{}\", name: a, wait: true }}\n", store.url("wait"));
+    let plan = ProcessPlan { collector_yaml, wrapper: store.wrapper(), ..ProcessPlan::in_dir(dir.path()) };
+    let process = start(&plan)?;
+    let mut senders = (0..SENDERS).map(|_| OverHttp::connect(process.otlp_http)).collect::<io::Result<Vec<_>>>()?;
+    let delays = open_loop(&mut senders, &Bodies::make(RECORDS_PER_REQUEST, now()), REQUESTS, INTERVAL)?;
+    let syncs = syncs_of(&process, Signal::Logs)?;
 
-    fn requests(&self) -> usize {
-        usize::try_from(self.fleet.requests()).expect("the requests are in memory")
-    }
-}
+    // The bucket alone must have all that was acknowledged.
+    process.kill().map_err(io::Error::other)?;
+    std::fs::remove_dir_all(&plan.data_dir)?;
+    wait_count(&start(&plan)?, REQUESTS as u64 * RECORDS_PER_REQUEST)?;
 
-impl Run<'_> {
-    fn line(&mut self, line: &str) {
-        self.report.line(&format!("{}{line}", if self.binary.is_some() { "before: " } else { "" }));
-    }
-
-    /// Prints a figure beside its goal, and keeps it for the end.
-    fn put(&mut self, name: &'static str, value: f64, goal: f64) {
-        let verdict = if value <= goal { "met" } else { "MISSED" };
-        self.line(&format!("{name}: {value:.2}, goal {goal}: {verdict}"));
-        self.figures.push((name, format!("{value:.2}")));
-    }
-
-    /// The plan of a process without a bucket.
-    fn alone(&self, name: &str) -> io::Result<ProcessPlan> {
-        let dir = self.dir.path().join(name);
-        std::fs::create_dir_all(&dir)?;
-        Ok(ProcessPlan { binary: self.binary.clone(), ..ProcessPlan::in_dir(&dir) })
-    }
-
-    /// The plan of a collector. Each `group` has a prefix of its own. `settings` are more keys of `collector.bucket`.
-    fn member(&self, group: &str, name: &str, settings: &str) -> io::Result<ProcessPlan> {
-        let url = self.store.url(&format!("{}{group}", if self.binary.is_some() { "before-" } else { "" }));
-        let collector_yaml = format!("  bucket: {{ url: \"{url}\", name: {name}, {settings} }}\n");
-        Ok(ProcessPlan { collector_yaml, wrapper: self.store.wrapper(), ..self.alone(&format!("{group}-{name}"))? })
-    }
-
-    fn count_syncs(&mut self, process: &OutriggerProcess) -> io::Result<()> {
-        self.syncs += syncs_of(process, Signal::Logs)?;
-        Ok(())
-    }
+    let median_ms = millis(p50(&delays));
+    let verdict = if median_ms <= GOAL_MS { "met" } else { "MISSED" };
+    report.line(&format!("wait: {REQUESTS} requests, p99 {:.0} ms", millis(p99(&delays))));
+    report.line(&format!("yes_from_bucket_ms_p50: {median_ms:.2}, goal {GOAL_MS}: {verdict}"));
+    report.end(&[("yes_from_bucket_ms_p50", format!("{median_ms:.2}"))], syncs)
 }
 
 pub(crate) fn start(plan: &ProcessPlan) -> io::Result<OutriggerProcess> {
     OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)
-}
-
-fn sealing_soon(mut plan: ProcessPlan) -> ProcessPlan {
-    plan.collector_yaml.push_str(SEAL_SOON);
-    plan
 }
 
 /// Waits until `holds`, and returns the time of that.
@@ -149,21 +74,6 @@ pub(crate) fn wait_until(
         thread::sleep(pause);
     }
     Ok(Instant::now())
-}
-
-/// Waits until the records of the load are in parts, and those in the bucket if there is one.
-fn wait_sealed(process: &OutriggerProcess) -> io::Result<()> {
-    let is_sealed = || {
-        // The process's own log records arrive at any time.
-        let is_in_parts = crate::process::head_records_of(process, Signal::Logs)? < 100;
-        Ok(is_in_parts && metric_of(process, "outrigger_unpublished_bytes{kind=\"parts\"}").unwrap_or(0) == 0)
-    };
-    // An upload is counted only once the publisher has noticed the part.
-    for _ in 0..2 {
-        thread::sleep(4 * POLL_INTERVAL);
-        wait_until("all records are in parts", POLL_INTERVAL, is_sealed)?;
-    }
-    Ok(())
 }
 
 /// The number of log records since yesterday, and whether the response is complete.

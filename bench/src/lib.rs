@@ -1,7 +1,7 @@
 //! Load generators and benchmarks for `cargo xtask bench`. Each benchmark compares Outrigger with a peer or a baseline.
 //!
 //! Two sides of a comparison always take turns in short rounds (ABAB), because the speed of a shared machine drifts;
-//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`clickhouse`], [`first_page`], [`footprint`], [`lines`], [`logs`], [`metrics_out`], [`queue`], [`rules`], [`spans`], [`ui`], [`versus`] and [`store_cost`].
+//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`clickhouse`], [`first_page`], [`lines`], [`logs`], [`queue`], [`spans`], [`versus`] and [`store_cost`].
 
 pub mod ack;
 pub mod broker;
@@ -9,17 +9,13 @@ pub mod bucket;
 pub mod cache;
 pub mod clickhouse;
 pub mod first_page;
-pub mod footprint;
 pub mod lines;
 pub mod logs;
 pub mod metrics;
-pub mod metrics_out;
 pub mod queue;
-pub mod rules;
 pub mod spans;
 pub mod stdout;
 pub mod store_cost;
-pub mod ui;
 pub mod versus;
 pub mod wal_ratio;
 

@@ -21,8 +21,6 @@ mod live;
 mod queries;
 mod settings;
 
-pub(crate) use known::{NEWEST, Needle, needles};
-pub(crate) use latency::RangeClient;
 pub use settings::{Before, Compared, LogsSettings};
 
 use crate::day::{Day, DayRun, SPAN, TIMEOUT, mib, now, range_of, yesterday};
@@ -31,8 +29,8 @@ use crate::fleet::{Fleet, FleetSettings};
 use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
 use crate::report::scratch_dir;
 use basics::Timestamp;
-use known::Known;
-use latency::{FIGURES, Workload};
+use known::{Known, needles};
+use latency::{FIGURES, RangeClient, Workload};
 use model::Signal;
 use queries::QueryCases;
 use std::io;

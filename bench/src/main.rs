@@ -24,8 +24,12 @@ enum Benchmark {
         #[arg(value_parser = bench::broker::BROKERS)]
         broker: Option<String>,
     },
-    /// The cost of a bucket, and queries of parts that are only there; needs MinIO
-    Bucket(bench::bucket::BucketSettings),
+    /// Latency of an acknowledgement that waits for a bucket; needs MinIO
+    Bucket {
+        /// The MinIO binary; by default `OUTRIGGER_MINIO`, or `minio` on the path
+        #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
+        minio: Option<PathBuf>,
+    },
     /// The cache beside Redis, Valkey and another proxy
     Cache,
     /// Collectors on ClickHouse: their cost, the lag between them, and what the first page fetches
@@ -33,12 +37,6 @@ enum Benchmark {
     ClickHouse(bench::clickhouse::ClickHouseSettings),
     /// CPU time of findings, services and patterns on an hour of 60 services
     Fleet(bench::first_page::FleetPageSettings),
-    /// Threads and disk space of an idle process
-    Footprint {
-        /// An older binary to compare with
-        #[arg(long)]
-        before: Option<PathBuf>,
-    },
     /// Disk space and CPU time for the log lines of real servers
     Lines(bench::lines::LineSettings),
     /// Ingestion and queries on a day of logs
@@ -52,19 +50,11 @@ enum Benchmark {
         #[arg(long, conflicts_with = "hours")]
         scrape: bool,
     },
-    /// The cost of exposing metrics for scraping
-    MetricsOut,
     /// The embedded queue beside plain writes to the disk
     Queue {
         /// Measure only this part
         #[arg(value_parser = bench::queue::PARTS)]
         part: Option<String>,
-    },
-    /// The time to backtest 50 rules
-    Rules {
-        /// Days to backtest
-        #[arg(long, default_value_t = bench::rules::DAYS, value_parser = value_parser!(u64).range(1..=bench::rules::DAYS))]
-        days: u64,
     },
     /// Ingestion and queries on a day of spans
     Spans(DaySettings),
@@ -79,8 +69,6 @@ enum Benchmark {
         #[arg(long, default_value_t = RECORDS_DEFAULT)]
         records: u64,
     },
-    /// Load times of the web UI
-    Ui(DaySettings),
     /// This build beside VictoriaLogs, DuckDB and an older build
     Versus(bench::versus::VersusSettings),
     /// The write-ahead log beside plain writes to the disk
@@ -91,24 +79,20 @@ fn main() -> ExitCode {
     let result = match Benchmark::parse() {
         Benchmark::Ack => bench::ack::run(),
         Benchmark::Broker { broker } => bench::broker::run(broker.as_deref()),
-        Benchmark::Bucket(settings) => bench::bucket::run(&settings),
+        Benchmark::Bucket { minio } => bench::bucket::run(minio.as_deref()),
         Benchmark::Cache => bench::cache::run(),
         Benchmark::ClickHouse(settings) => bench::clickhouse::run(&settings),
         Benchmark::Fleet(settings) => bench::first_page::run(&settings),
-        Benchmark::Footprint { before } => bench::footprint::run(before),
         Benchmark::Lines(settings) => bench::lines::run(&settings),
         Benchmark::Logs(settings) => bench::logs::run(&settings),
         Benchmark::Metrics { scrape: true, .. } => bench::metrics::scrape::run(),
         Benchmark::Metrics { hours, .. } => bench::metrics::run(hours),
-        Benchmark::MetricsOut => bench::metrics_out::run(),
         Benchmark::Queue { part } => bench::queue::run(part.as_deref()),
-        Benchmark::Rules { days } => bench::rules::run(days),
         Benchmark::Spans(settings) => bench::spans::run(&settings),
         Benchmark::Stdout => bench::stdout::run(),
         Benchmark::Store { signal, records } => {
             bench::store_cost::run(if signal == "spans" { Signal::Spans } else { Signal::Logs }, records)
         }
-        Benchmark::Ui(settings) => bench::ui::run(&settings),
         Benchmark::Versus(settings) => bench::versus::run(&settings),
         Benchmark::Wal => bench::wal_ratio::run(),
     };

@@ -89,12 +89,6 @@ impl SpanDay {
     }
 }
 
-/// One trace of `spans` spans within a day that begins at `start`: its id, and the requests that carry it.
-pub(crate) fn large_trace(spans: usize, start: Timestamp) -> (String, Vec<Vec<u8>>) {
-    let trace = Traces::new(SEED + 1, 1, start, BEGINNINGS).trace_of(0, spans);
-    (hex::encode(trace.id), written::requests(&[trace]))
-}
-
 impl Day for SpanDay {
     const SIGNAL: Signal = Signal::Spans;
     const PATH: &'static str = "/v1/traces";

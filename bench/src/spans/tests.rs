@@ -77,14 +77,3 @@ fn what_is_known_is_what_the_spans_say() {
     let newest = all.iter().rev().find(|trace| trace.spans[0].fate != Fate::Fine).unwrap();
     assert_eq!((failed.len(), failed[0]), (20, newest.id));
 }
-
-#[test]
-fn a_trace_can_be_as_large_as_a_waterfall_may_be() {
-    let (id, requests) = large_trace(10_000, day().start());
-    assert_eq!((id.len(), requests.len()), (32, 4));
-    let trace = Traces::new(SEED + 1, 1, day().start(), BEGINNINGS).trace_of(0, 10_000);
-    assert_eq!(trace.spans.len(), 10_000);
-    assert!(
-        trace.spans.iter().enumerate().all(|(place, span)| span.parent.map_or(place == 0, |parent| parent < place))
-    );
-}

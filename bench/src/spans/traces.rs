@@ -93,14 +93,8 @@ impl Traces {
     }
 
     pub(super) fn trace(&self, number: u64) -> Trace {
-        self.trace_of(number, self.size(number))
-    }
-
-    /// The trace of this number with another number of spans.
-    pub(super) fn trace_of(&self, number: u64, size: usize) -> Trace {
         let mut random = self.random(number);
-        // Its usual size was drawn first, so a trace is identical for every caller.
-        size_of_next(&mut random);
+        let size = size_of_next(&mut random);
         let id = random.bytes16();
         let place = (number as f64 + random.fraction()) / self.count as f64;
         let begun = self.start.saturating_add(self.span.mul_f64(place)).0 / MICRO * MICRO;
