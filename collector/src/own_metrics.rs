@@ -18,7 +18,7 @@ use model::{
 };
 use pipeline::{Format, Ingest, IngestRequest};
 use serde_json::json;
-use service::{Registry, Shutdown};
+use service::{Registry, Shutdown, timers};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -54,7 +54,7 @@ impl OwnMetrics {
         loop {
             tokio::select! {
                 () = shutdown.requested() => break,
-                () = tokio::time::sleep(INTERVAL) => {}
+                () = tokio::time::sleep(timers::scaled(INTERVAL)) => {}
             }
             tokio::task::block_in_place(|| {
                 self.write(&mut places);

@@ -64,7 +64,7 @@ impl Credentials {
         }
         loop {
             tokio::select! {
-                () = tokio::time::sleep(RELOAD_INTERVAL) => {}
+                () = tokio::time::sleep(service::timers::scaled(RELOAD_INTERVAL)) => {}
                 () = shutdown.requested() => return,
             }
             let again = self.clone();

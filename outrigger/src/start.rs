@@ -13,6 +13,7 @@ use service::descriptors::{ConnectionPlan, raise_open_files_limit};
 use service::telemetry::Telemetry;
 use service::{
     Connections, Environment, ExitCode, Health, Registry, Server, Shutdown, SystemClock, Tasks, machine, telemetry,
+    timers,
 };
 use std::io::Write;
 use std::path::Path;
@@ -40,6 +41,8 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
             return Err(Failure::usage("--read-only applies only to the collector".to_owned()));
         }
     };
+    let speedup = std::env::var_os(timers::SPEEDUP_VARIABLE);
+    timers::set_speedup(speedup.as_deref()).map_err(|error| Failure::of(ErrorClass::Invalid, &error))?;
     let mut loaded = config::load(&args.config)?;
     if let Some(data_dir) = &args.data_dir {
         loaded.config.data_dir.clone_from(data_dir);
@@ -84,6 +87,13 @@ async fn live(loaded: &Loaded, chosen: ServiceSelection, credentials: Credential
     }
     let mut telemetry = telemetry::init(&about_us).map_err(|error| Failure::of(error.class(), &error))?;
     service::tasks::install_panic_hook(|| ());
+    if timers::speedup() > 1 {
+        tracing::warn!(
+            variable = timers::SPEEDUP_VARIABLE,
+            factor = timers::speedup(),
+            "timers are shortened, which is meant only for tests"
+        );
+    }
     let outcome = serve(loaded, chosen, credentials, &telemetry).await;
     telemetry.note_own_collector_stopped();
     telemetry.shutdown(FLUSH_DEADLINE);

@@ -57,6 +57,17 @@ fn the_start_up_text_says_what_is_where_and_what_to_try() {
 }
 
 #[test]
+fn shortened_timers_are_logged_and_an_invalid_factor_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = ProcessPlan::in_dir(dir.path());
+    check_refusal(&ProcessPlan { timer_speedup: 0, ..plan.clone() }, 78, &["OUTRIGGER_TIMER_SPEEDUP", "from 1 to 100"]);
+    for (plan, is_logged) in [(plan.clone(), false), (plan.with_fast_timers(), true)] {
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        assert_eq!(process.printed().contains("timers are shortened"), is_logged, "{}", process.printed());
+    }
+}
+
+#[test]
 fn the_health_check_passes_only_while_the_service_runs() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();

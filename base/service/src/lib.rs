@@ -53,6 +53,7 @@ mod stop_flag;
 pub mod tasks;
 pub mod telemetry;
 pub mod tenant_file;
+pub mod timers;
 pub mod tls;
 
 pub use access_control::{AccessControl, ShownCredential};

@@ -131,6 +131,8 @@ pub const LOOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub const LOOP_STALL_REPORTED: Duration = Duration::from_millis(500);
 /// How often certificate and token files are checked for changes.
 pub const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
+/// The largest factor by which a test may shorten timers. With more, loops that poll would keep a core busy.
+pub const TIMER_SPEEDUP_MAX: u32 = 100;
 /// How often metrics are sent unless configured otherwise; what OpenTelemetry's SDKs do.
 pub const METRICS_INTERVAL: Duration = Duration::from_secs(60);
 /// Share of requests without a caller's trace that begin a trace of ours, unless configured otherwise.

@@ -42,6 +42,8 @@ pub struct ProcessPlan {
     pub wrapper: Vec<String>,
     /// Another binary than the one under test, for example that of an older version; `None` is [`binary_path`].
     pub binary: Option<PathBuf>,
+    /// The factor by which the process shortens its fixed pauses and intervals; see `service::timers`.
+    pub timer_speedup: u32,
 }
 
 impl ProcessPlan {
@@ -55,7 +57,14 @@ impl ProcessPlan {
             otlp_http: None,
             wrapper: Vec::new(),
             binary: None,
+            timer_speedup: 1,
         }
+    }
+
+    /// Shortens the fixed pauses and intervals of the process to a tenth. Timeouts keep their length.
+    pub fn with_fast_timers(mut self) -> ProcessPlan {
+        self.timer_speedup = 10;
+        self
     }
 
     /// Sets the segment size of the write-ahead log, for example `1MiB`, so that a small load rotates segments.
@@ -162,6 +171,7 @@ impl OutriggerProcess {
         for name in ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY"] {
             command.env_remove(name).env_remove(name.to_lowercase());
         }
+        command.env("OUTRIGGER_TIMER_SPEEDUP", plan.timer_speedup.to_string());
         let started = Instant::now();
         let child = command.spawn().map_err(failed("start the process"))?;
         let [otlp_http, otlp_grpc, web] = [NOT_LISTENING; 3];

@@ -494,7 +494,7 @@ impl Receiver {
                     }
                     pause = PAUSE.0;
                     if self.chat().is_some() && !is_last {
-                        tokio::time::sleep(CHAT_PAUSE).await;
+                        tokio::time::sleep(service::timers::scaled(CHAT_PAUSE)).await;
                     }
                 }
                 Err(problem) => {
@@ -507,7 +507,7 @@ impl Receiver {
                         );
                     }
                     let retry_after = std::mem::take(&mut self.unsent().retry_after);
-                    tokio::time::sleep(pause.max(retry_after)).await;
+                    tokio::time::sleep(service::timers::scaled(pause).max(retry_after)).await;
                     pause = (2 * pause).min(PAUSE.1);
                 }
             }

@@ -25,8 +25,8 @@ use pipeline::{Ingest, TenantDirectory};
 use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, Published};
 use record_store::RecordStore;
-use rules::{ALERT_STATE_FORMAT, Alert, External, Querier, Records, RuleFile, RuleSet};
-use service::StopFlag;
+use rules::{ALERT_STATE_FORMAT, Alert, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet};
+use service::{StopFlag, timers};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -251,7 +251,7 @@ impl RulesRunner {
                 self.follow(&hand_over);
             }
             if now >= self.check_files_at && !self.leadership.is_following() {
-                self.check_files_at = now + FILES_INTERVAL;
+                self.check_files_at = now + timers::scaled(FILES_INTERVAL);
                 self.read_files(now);
                 self.register_tenant();
             }
@@ -300,7 +300,7 @@ impl RulesRunner {
         let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
         let do_differ = self.leadership.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
-        self.comparison = (now + FILES_INTERVAL, do_differ);
+        self.comparison = (now + timers::scaled(FILES_INTERVAL), do_differ);
     }
 
     fn publish(&mut self) {
@@ -490,6 +490,10 @@ impl Querier for StoreQuerier<'_> {
 
     fn is_receiver_behind(&self) -> bool {
         self.receivers.is_any_away()
+    }
+
+    fn resend_interval(&self) -> Duration {
+        timers::scaled(RESEND_INTERVAL)
     }
 
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {

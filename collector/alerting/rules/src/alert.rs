@@ -3,6 +3,7 @@
 use crate::rule::AlertRule;
 use crate::template::url_query;
 use model::LabelSet;
+use std::time::Duration;
 
 /// An alert of one series.
 #[derive(Debug, Clone, PartialEq)]
@@ -59,7 +60,7 @@ const END_RESENT_MS: i64 = 15 * 60_000;
 /// How long the end of an alert is saved while a receiver has not accepted all alerts.
 const END_KEPT_MS: i64 = 24 * 3_600_000;
 /// The interval at which a firing alert is resent.
-pub(crate) const RESEND_INTERVAL_MS: i64 = 60_000;
+pub const RESEND_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Alert {
     /// A firing alert with these labels, which are also its annotations, to try a template on.
@@ -168,8 +169,8 @@ impl Alert {
     }
 
     /// Whether it must be sent now.
-    pub(crate) fn is_due(&self, now_ms: i64) -> bool {
-        let is_sent_recently = self.sent_ms.is_some_and(|sent| now_ms.saturating_sub(sent) < RESEND_INTERVAL_MS);
+    pub(crate) fn is_due(&self, now_ms: i64, resend_interval: Duration) -> bool {
+        let is_sent_recently = self.sent_ms.is_some_and(|sent| now_ms.saturating_sub(sent) < millis(resend_interval));
         match self.state {
             AlertState::Pending => false,
             AlertState::Firing => !is_sent_recently,
@@ -187,6 +188,6 @@ pub fn fingerprint(labels: &LabelSet) -> u64 {
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-pub(crate) fn millis(duration: std::time::Duration) -> i64 {
+pub(crate) fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

@@ -1,6 +1,6 @@
 //! Rules that are evaluated one after the other.
 
-use crate::alert::{Alert, AlertState, RESEND_INTERVAL_MS, millis};
+use crate::alert::{Alert, AlertState, RESEND_INTERVAL, millis};
 use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
@@ -47,6 +47,11 @@ pub trait Querier {
     /// Whether some receiver is failing to accept its alerts.
     fn is_receiver_behind(&self) -> bool {
         false
+    }
+
+    /// How often a firing alert is resent. Only a test of the whole process shortens it.
+    fn resend_interval(&self) -> Duration {
+        RESEND_INTERVAL
     }
 }
 
@@ -220,7 +225,7 @@ impl Group {
             (state.error, state.template_error) = (error, expander.failure);
         }
         self.rules = rules;
-        evaluated.to_send = self.take_due(now_ms);
+        evaluated.to_send = self.take_due(now_ms, querier.resend_interval());
         evaluated.is_changed = self.digest() != before;
         self.evaluated_ms = now_ms;
         evaluated
@@ -235,14 +240,14 @@ impl Group {
 
     /// The alerts to send. Firing alerts of the same name go along, because a webhook takes a message for the whole
     /// state of its group.
-    fn take_due(&mut self, now_ms: i64) -> Vec<Alert> {
-        let due = self.alerts().filter(|alert| alert.is_due(now_ms));
+    fn take_due(&mut self, now_ms: i64, resend_interval: Duration) -> Vec<Alert> {
+        let due = self.alerts().filter(|alert| alert.is_due(now_ms, resend_interval));
         let names: BTreeSet<String> = due.map(|alert| alert.labels.get("alertname").to_owned()).collect();
         let mut to_send = Vec::new();
         for state in self.rules.iter_mut().filter(|state| names.contains(state.rule.name())) {
             let links = state.rule.query.as_ref().ok().map(Links::of);
             for alert in state.history.alerts.values_mut() {
-                if alert.state == AlertState::Firing || alert.is_due(now_ms) {
+                if alert.state == AlertState::Firing || alert.is_due(now_ms, resend_interval) {
                     alert.sent_ms = Some(now_ms);
                     let link = links.as_ref().map(|links| links.path(alert, now_ms));
                     to_send.push(Alert { link, ..alert.clone() });
@@ -290,7 +295,7 @@ impl Group {
 
     /// How long a receiver may consider an alert valid without an update.
     pub fn validity(&self) -> Duration {
-        4 * self.interval.max(Duration::from_millis(RESEND_INTERVAL_MS.unsigned_abs()))
+        4 * self.interval.max(RESEND_INTERVAL)
     }
 }
 

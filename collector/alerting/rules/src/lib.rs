@@ -29,7 +29,7 @@ pub mod fuzz;
 mod limits;
 mod unit_test;
 
-pub use alert::{Alert, AlertState, fingerprint};
+pub use alert::{Alert, AlertState, RESEND_INTERVAL, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
 pub use group::{Evaluated, Group, GroupView, Querier, RuleView};

@@ -28,7 +28,7 @@ use limits::{ATTEMPTS_BEFORE_PROBE, PAUSE, POLL_INTERVAL, SAVE_INTERVAL, STEP_BY
 use parking_lot::{Mutex, MutexGuard};
 use pipeline::{Ingest, LogReader, ReadRequests, SentRequest, Telemetry};
 use refused::{KeptMetadata, RefusedStore};
-use service::Shutdown;
+use service::{Shutdown, timers};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
@@ -175,7 +175,7 @@ impl Forwarder {
                         error = error_chain(&error),
                         "cannot read the write-ahead log for a destination"
                     );
-                    wait(PAUSE.1, &shutdown).await;
+                    wait(timers::scaled(PAUSE.1), &shutdown).await;
                     continue;
                 }
             };
@@ -187,7 +187,7 @@ impl Forwarder {
             }
             let has_retried = self.retry_one(&shutdown).await;
             tokio::task::block_in_place(|| self.note());
-            if saved.elapsed() >= SAVE_INTERVAL {
+            if saved.elapsed() >= timers::scaled(SAVE_INTERVAL) {
                 saved = tokio::time::Instant::now();
                 tokio::task::block_in_place(|| self.save());
             }
@@ -265,7 +265,8 @@ impl Forwarder {
                 }
             };
             self.note_lag();
-            wait(hint.unwrap_or(pause).clamp(PAUSE.0, PAUSE.1), shutdown).await;
+            let hint = hint.map(|hint| hint.clamp(PAUSE.0, PAUSE.1));
+            wait(hint.unwrap_or(timers::scaled(pause)), shutdown).await;
             pause = (2 * pause).min(PAUSE.1);
             // The wait may last for hours, so check again whether the log still holds the request.
             if shutdown.is_requested() || !(self.is_refused_before(request) || self.reader.is_kept(request.position)) {
@@ -318,7 +319,7 @@ impl Forwarder {
                 error = %error,
                 "cannot save a refused request; forwarding to this destination is paused until the disk recovers"
             );
-            wait(PAUSE.1 / 6, shutdown).await;
+            wait(timers::scaled(PAUSE.1 / 6), shutdown).await;
             if shutdown.is_requested() {
                 return false;
             }

@@ -8,6 +8,7 @@ use metric_store::MetricStore;
 use parking_lot::Mutex;
 use pipeline::{LogConsumer, Telemetry};
 use record_store::RecordStore;
+use service::timers;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -104,8 +105,8 @@ impl MaintainedMetrics {
         log: LogConsumer,
         clock: Arc<dyn Clock>,
     ) -> MaintainedMetrics {
-        let tasks =
-            MetricTasks { derive_at: RECORD_EVERY, evict_at: Duration::ZERO, refused_series: 0, newest_series: 0 };
+        let derive_at = timers::scaled(RECORD_EVERY);
+        let tasks = MetricTasks { derive_at, evict_at: Duration::ZERO, refused_series: 0, newest_series: 0 };
         MaintainedMetrics { fleet, history, log, clock, tasks: Mutex::new(tasks) }
     }
 }
@@ -171,7 +172,7 @@ impl MaintainedStore for MaintainedMetrics {
             }
         }
         if now >= tasks.derive_at && !self.is_replaying() {
-            tasks.derive_at = now + RECORD_EVERY;
+            tasks.derive_at = now + timers::scaled(RECORD_EVERY);
             self.fleet.record_own(self.clock.now(), |tenant, work| self.history.write(tenant, |sink| work(sink)));
         }
     }

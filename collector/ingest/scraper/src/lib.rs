@@ -131,7 +131,7 @@ impl Scraper {
                 clients = Clients::default();
             }
             while loops.try_join_next().is_some() {}
-            if tokio::time::timeout(RELOAD_INTERVAL, shutdown.requested()).await.is_ok() {
+            if tokio::time::timeout(service::timers::scaled(RELOAD_INTERVAL), shutdown.requested()).await.is_ok() {
                 // As in Prometheus, a stop marks nothing stale, so a restart leaves no gap.
                 return loops.shutdown().await;
             }

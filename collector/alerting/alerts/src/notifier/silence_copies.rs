@@ -156,7 +156,7 @@ impl Receiver {
             tokio::time::sleep(ROUND_PAUSE).await;
             tokio::select! {
                 _ = changes.changed() => {}
-                () = tokio::time::sleep(ROUND_INTERVAL) => {}
+                () = tokio::time::sleep(service::timers::scaled(ROUND_INTERVAL)) => {}
             }
         }
     }

@@ -13,7 +13,7 @@ use basics::{TenantId, TenantName, Timestamp, error_chain};
 use executor::QueryGuard;
 use insights::{FindingsRequest, FindingsSources, Severity, TrackedIncident, Watch, Watcher};
 use model::TimeRange;
-use service::StopFlag;
+use service::{StopFlag, timers};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -79,7 +79,8 @@ impl IncidentWatcher {
 
     /// Watches all tenants on the calling thread, until `stop` is set.
     pub fn run(mut self, stop: &StopFlag) {
-        while !stop.wait(POLL_INTERVAL) {
+        let look_interval = timers::scaled(LOOK_INTERVAL);
+        while !stop.wait(timers::scaled(POLL_INTERVAL)) {
             if self.lease.as_mut().is_some_and(|lease| lease.poll().0 == Role::Follower) {
                 continue;
             }
@@ -91,7 +92,7 @@ impl IncidentWatcher {
                 let mut watched = self
                     .tenants
                     .remove(&name)
-                    .unwrap_or_else(|| Watched { look_at: now + LOOK_INTERVAL, ..Watched::default() });
+                    .unwrap_or_else(|| Watched { look_at: now + look_interval, ..Watched::default() });
                 // During the replay, missing data would look like a silence.
                 if now >= watched.look_at && !self.evaluator.ingest.is_replaying() && !stop.is_set() {
                     let cpu_time =
@@ -112,7 +113,7 @@ impl IncidentWatcher {
                         .evaluator
                         .clock
                         .monotonic()
-                        .saturating_add(share.saturating_mul(factor).max(LOOK_INTERVAL));
+                        .saturating_add(share.saturating_mul(factor).max(look_interval));
                 }
                 if self.is_notifying {
                     self.notify(&name, &mut watched);
@@ -196,7 +197,7 @@ impl IncidentWatcher {
         if state == watched.sent && clock.monotonic() < watched.resend_at {
             return;
         }
-        (watched.sent, watched.resend_at) = (state, clock.monotonic() + RESEND_INTERVAL);
+        (watched.sent, watched.resend_at) = (state, clock.monotonic() + timers::scaled(RESEND_INTERVAL));
         let base_url =
             Some(&external.url).filter(|url| !url.is_empty()).or(book.own_url.get()).map_or("", String::as_str);
         let alerts = due
