@@ -79,11 +79,13 @@ pub fn export(
     let progress = scan.newest_first(&mut exporter, guard);
     let stop = progress.result().and_then(|()| exporter.hand_over(None, guard)).err();
     let newest_left = exporter.pending.peek().map(|found| found.position).max(progress.frontier);
+    let next = newest_left.map(RecordPosition::successor);
     Ok(ExportResult {
         records: exporter.records,
         scanned: progress.scanned,
         cut_short: scan.cut_short(stop)?,
-        next: newest_left.map(RecordPosition::successor),
+        // The frontier of a row group that was not opened can be `before` itself, which a continuation must not include.
+        next: next.map(|next| request.before.map_or(next, |before| next.min(before))),
     })
 }
 

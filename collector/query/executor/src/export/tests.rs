@@ -1,6 +1,7 @@
 use super::*;
 use crate::pipeline::tests::value;
-use crate::tests::fixture::{dataset, exact, guard_of, range, record, request_of, sealed_snapshot_of, unlimited_guard};
+use crate::tests::fixture::{NOW, dataset, exact, guard_of, range, record, request_of};
+use crate::tests::fixture::{sealed_snapshot_of, snapshot_of, unlimited_guard};
 use crate::{QueryGuard, SearchRequest};
 use model::Value;
 use proptest::prelude::*;
@@ -10,35 +11,36 @@ fn request(filter: &Filter, range: TimeRange) -> ExportRequest {
     ExportRequest { filter: filter.clone(), range, before: None, columns: None }
 }
 
-/// Most exports in a row that may time out before they reach a record.
-const STALLS_MAX: u64 = 2;
-
-/// Exports repeatedly, each time under its own guard and up to the given number of records, until the export ends.
-///
-/// `guard` is told how many exports in a row have made no progress. Opening a row group is work too, and can use up a
-/// very short deadline.
-fn exported(
+/// Exports up to `at_once` records into `rows`, and moves `request` on. Returns whether records may follow.
+fn export_some(
     snapshot: &Snapshot,
-    mut request: ExportRequest,
-    slice_records: usize,
+    request: &mut ExportRequest,
+    guard: &QueryGuard,
     at_once: usize,
-    guard: impl Fn(u64) -> QueryGuard,
-) -> Vec<ExportRow> {
-    let (mut rows, mut stalls) = (Vec::new(), 0);
+    rows: &mut Vec<ExportRow>,
+) -> bool {
+    let mut taken = 0;
+    let result = export(snapshot, request, guard, &mut |row| {
+        rows.push(row);
+        taken += 1;
+        if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
+    });
+    let result = result.unwrap();
+    assert_eq!(result.records, taken as u64);
+    assert!(result.cut_short.is_none() || result.next.is_some());
+    let Some(next) = result.next else { return false };
+    assert!(request.before.is_none_or(|before| next <= before), "the export goes back to newer records");
+    request.before = Some(next);
+    true
+}
+
+/// Exports repeatedly, each time up to the given number of records, until the export ends.
+fn exported(snapshot: &Snapshot, mut request: ExportRequest, slice_records: usize, at_once: usize) -> Vec<ExportRow> {
+    let mut rows = Vec::new();
     for _ in 0..3_000 {
-        let mut taken = 0;
-        let result = export(snapshot, &request, &guard(stalls).in_slices_of(slice_records), &mut |row| {
-            rows.push(row);
-            taken += 1;
-            if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
-        });
-        let result = result.unwrap();
-        assert_eq!(result.records, taken as u64);
-        assert!(result.cut_short.is_none() || result.next.is_some());
-        let Some(next) = result.next else { return rows };
-        stalls = if request.before.is_some_and(|before| next >= before) { stalls + 1 } else { 0 };
-        assert!(stalls <= STALLS_MAX, "the export makes no progress");
-        request.before = Some(next);
+        if !export_some(snapshot, &mut request, &unlimited_guard().in_slices_of(slice_records), at_once, &mut rows) {
+            return rows;
+        }
     }
     panic!("the export does not end");
 }
@@ -59,25 +61,36 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
         let want = dataset.expected_records(&SearchRequest { range, ..request_of(filter.clone()) });
-        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, |_| unlimited_guard()));
+        let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once));
         prop_assert_eq!(exact(&got), exact(&want));
     }
 
     #[test]
     fn exports_that_time_cuts_short_go_on_without_loss(
-        dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 2..6u64,
+        dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 1..8u64,
     ) {
         let want = dataset.expected_records(&request_of(filter.clone()));
-        let guard = |stalls| guard_of(looks + stalls, 1 << 30);
-        let got = records(exported(&dataset.snapshot, request(&filter, TimeRange::ALL), slice_records, 1_000, guard));
-        prop_assert_eq!(exact(&got), exact(&want));
+        let mut request = request(&filter, TimeRange::ALL);
+        let mut rows = Vec::new();
+        // Time may run out at any check, also before the first slice. An export of one record then moves on to the next cut.
+        loop {
+            let hurried = guard_of(looks, 1 << 30).in_slices_of(slice_records);
+            if !export_some(&dataset.snapshot, &mut request, &hurried, usize::MAX, &mut rows) {
+                break;
+            }
+            if !export_some(&dataset.snapshot, &mut request, &unlimited_guard(), 1, &mut rows) {
+                break;
+            }
+            prop_assert!(rows.len() <= want.len(), "records come twice");
+        }
+        prop_assert_eq!(exact(&records(rows)), exact(&want));
     }
 
     #[test]
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
         let want = dataset.expected_records(&request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
-        let rows = exported(&dataset.snapshot, request, 5, 1_000, |_| unlimited_guard());
+        let rows = exported(&dataset.snapshot, request, 5, 1_000);
         prop_assert_eq!(rows.len(), want.len());
         for (row, record) in rows.iter().zip(&want) {
             let ExportRow::Cells(cells) = row else { panic!("cells are expected") };
@@ -92,6 +105,37 @@ proptest! {
             }
         }
     }
+}
+
+#[test]
+fn an_export_with_time_for_one_slice_gets_past_it_also_when_nothing_in_it_matches() {
+    let mut stored: Vec<Record> = (0..27).map(|number| record(if number == 0 { "wanted" } else { "other" })).collect();
+    for (record, time) in stored.iter_mut().zip(1..) {
+        record.position.time = basics::Timestamp(time);
+    }
+    // No index rules out a row group for this filter, so every slice is read.
+    let filter = search_lang::parse("NOT other", NOW).unwrap();
+    for snapshot in [snapshot_of(&stored), sealed_snapshot_of(&stored)] {
+        let mut request = request(&filter, TimeRange::ALL);
+        let mut rows = Vec::new();
+        for slice in 1..=9 {
+            let guard = guard_of(2, 1 << 30).in_slices_of(3);
+            let has_more = export_some(&snapshot, &mut request, &guard, usize::MAX, &mut rows);
+            assert_eq!(has_more, slice < 9, "after slice {slice}");
+        }
+        assert_eq!(rows.len(), 1);
+    }
+}
+
+#[test]
+fn an_export_that_cannot_open_a_row_group_stays_where_it_was() {
+    let snapshot = sealed_snapshot_of(&[record("older"), record("newer")]);
+    let mut request = request(&Filter::All, TimeRange::ALL);
+    let mut rows = Vec::new();
+    assert!(export_some(&snapshot, &mut request, &unlimited_guard(), 1, &mut rows));
+    let before = request.before;
+    assert!(export_some(&snapshot, &mut request, &guard_of(1 << 30, 0), usize::MAX, &mut rows));
+    assert_eq!(request.before, before);
 }
 
 #[test]
