@@ -11,13 +11,21 @@ use std::env;
 const ROUNDS: &str = "OUTRIGGER_PROPERTY_ROUNDS";
 
 /// The default tests, which are not optimised, try this fraction of the cases of a costly property.
-const UNOPTIMISED_DIVISOR: u32 = 32;
+const UNOPTIMISED_DIVISOR: u32 = 64;
+/// The default tests try one in this many of a series of cases. It is a prime, so that cases which alternate are all met.
+const UNOPTIMISED_STEP: usize = 7;
 
 /// Scales the number of cases of a costly test: `count` in an optimised build, and a fraction of it in the default tests.
 ///
 /// The suite `proofs` must list the test's crate, so that all cases are tried somewhere.
 pub fn scaled(count: u32) -> u32 {
     if cfg!(debug_assertions) { count.div_ceil(UNOPTIMISED_DIVISOR) } else { count }
+}
+
+/// Thins out a series of costly cases, such as the calls at which a disk fails: an optimised build tries all of them, and the
+/// default tests the first and then every seventh. See [`scaled`].
+pub fn sampled<T>(all: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    all.into_iter().step_by(if cfg!(debug_assertions) { UNOPTIMISED_STEP } else { 1 })
 }
 
 /// Like [`cases`], for a property whose cases take more than a few seconds without optimisation; see [`scaled`].
