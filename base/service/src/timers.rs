@@ -1,7 +1,7 @@
 //! Lets a test shorten the fixed pauses and intervals of the process, so that it does not wait a minute for a resend.
 //!
 //! Always true:
-//! - only a pause or an interval that no configuration key sets goes through [`scaled`];
+//! - only a pause or an interval that no configuration key can shorten enough goes through [`scaled`];
 //! - a timeout never does, because a shorter one would fail on a busy machine;
 //! - until [`set_speedup`] is called, every timer has its full length.
 //!

@@ -79,7 +79,8 @@ impl RouteConfig {
             group_by: self.group_by.clone(),
             group_wait: self.group_wait.0,
             group_interval: self.group_interval.0,
-            repeat_interval: self.repeat_interval.0,
+            // Its minimum is a minute, so a test cannot shorten it by the key alone.
+            repeat_interval: service::timers::scaled(self.repeat_interval.0),
             send_resolved: self.send_resolved,
         }
     }
