@@ -5,6 +5,9 @@ Usage: outages.py OUTRIGGER_BINARY PREPARED_DIR [--keep DIR] [--browser]
 PREPARED_DIR is what prepare.sh has filled. The application is library.py and express.js, with PostgreSQL. Outrigger has its default
 configuration, apart from its addresses and one webhook. After a healthy time the faults begin in three stages, and only one is
 repaired. A miss does not end the run: it is printed with the range that shows it, and the exit code is 1.
+
+That series takes nine minutes, and runs with OUTRIGGER_SOAK=1. Otherwise three faults begin together, and none is repaired: a silence
+and a recovery each need minutes of data.
 """
 
 import argparse
@@ -32,11 +35,13 @@ from pathlib import Path
 from typing import Callable
 
 HERE = Path(__file__).resolve().parent
+IS_SOAK = os.environ.get("OUTRIGGER_SOAK") == "1"
 # All times are in seconds.
-HEALTHY = 190
+HEALTHY = 190 if IS_SOAK else 35
 NAMED_WITHIN = 120
 NOTIFIED_WITHIN = 60  # After the fault was named.
 LAST_STAGE = 150  # Longer than a recovery takes: requests that fail early must not pass for the recovery of an earlier fault.
+STUCK_AFTER = 62  # The web UI marks a subscription after a minute without an acknowledgement.
 ARRIVED_AFTER = 20  # Exporters have sent a span by then.
 EARLY_MAX = 10  # A killed process loses the spans of its last five seconds, so its silence begins before the fault.
 LATE_MAX = 30  # Queue depths are sampled, and the new exception hits every seventh request.
@@ -58,6 +63,7 @@ class Fault:
     service: str
     kind: str
     is_right: Callable = lambda finding: True
+    is_required: bool = True  # Otherwise the run may end before it is named or notified.
     injected: float = 0
     named: float = 0
     repaired: float = 0
@@ -174,6 +180,8 @@ class System:
 
 
 def stages(system):
+    """All faults, in the groups in which the full series injects them."""
+
     def switch(name):
         return (system.folder / name).touch
 
@@ -244,7 +252,7 @@ class Judge:
                 has_grown = (delay["during"][f"{key}_nano"] or 0) > delay["before"][f"{key}_nano"]
                 self.check(has_grown, f"{delay['id']}: the headline shows no delay", f"{delay['title']} in {where}")
         # The first evidence of a fault may be a log line. It must not remain an incident of its own.
-        is_early = any(not fault.named and now < fault.injected + NAMED_WITHIN for fault in self.faults)
+        is_early = any(fault.is_required and not fault.named and now < fault.injected + NAMED_WITHIN for fault in self.faults)
         for incident in found["incidents"]:
             causes, seen = [fault for fault in self.faults if fault.incident == incident["id"]], f"{incident['title']} in {where}"
             self.check(len(causes) < 2, f"one incident for: {', '.join(fault.name for fault in causes)}", seen)
@@ -276,7 +284,8 @@ class Judge:
         return next((one for one in own if one["status"] == status), None)
 
     def conclude(self):
-        for fault in self.faults:
+        required = [fault for fault in self.faults if fault.is_required]
+        for fault in required:
             self.check(0 < fault.named <= fault.injected + NAMED_WITHIN, f"{fault.name}: not named in time", f"injected at {fault.injected:.0f}")
             if not fault.named:
                 continue
@@ -293,13 +302,29 @@ class Judge:
         for alert in Webhook.alerts:
             self.check(alert["labels"]["incident"] in expected, f"needless notification {alert['labels']['incident']}", alert["annotations"])
         print(f"\n{'fault':26}{'named':>7}{'notified':>10}  headline")
-        for fault in self.faults:
+        for fault in required:
             times = (fault.named, (self.alert(fault, "firing") or {}).get("received"))
             named, notified = (f"{at - fault.injected:.0f} s" if at else "-" for at in times)
             print(f"{fault.name:26}{named:>7}{notified:>10}  {fault.title}")
 
 
-def run(system):
+def run_short(system):
+    faults = {fault.name: fault for stage in stages(system) for fault in stage}
+    required = [faults["an index is dropped"], faults["pricing is killed"]]
+    # The web UI must show this one. Whether its backlog is notified before the end depends on when it is sampled.
+    stuck = faults["the queue consumer hangs"]
+    stuck.is_required = False
+    judge = Judge(system, [stuck, *required])
+    judge.watch(HEALTHY)
+    for fault in judge.faults:
+        fault.injected = time.time()
+        fault.inject()
+    judge.watch(NAMED_WITHIN + NOTIFIED_WITHIN, lambda: all(fault.is_counted and judge.alert(fault, "firing") for fault in required))
+    judge.watch(stuck.injected + STUCK_AFTER - time.time())
+    return judge
+
+
+def run_series(system):
     planned = stages(system)
     judge, repaired = Judge(system, sum(planned, [])), planned[0][0]
     judge.watch(HEALTHY)
@@ -314,8 +339,7 @@ def run(system):
             system.start_service(repaired.service)
             repaired.repaired = time.time()
     judge.watch(judge.faults[-1].injected + LAST_STAGE - time.time())
-    judge.conclude()
-    return f"{len(judge.misses)} misses" if judge.misses else 0
+    return judge
 
 
 def main():
@@ -335,12 +359,13 @@ def main():
         for name in ("pricing", "search", "mailer", "worker", "library"):
             system.start_service(name)
         system.start_users()
-        misses = run(system)
+        judge = run_series(system) if IS_SOAK else run_short(system)
+        judge.conclude()
         if args.browser:
             sources, environment = HERE.parents[2] / "collector/web/ui/web", {**os.environ, "OUTRIGGER_WEB": system.urls["web"]}
             if subprocess.run(["npm", "run", "browser", "--", "first-week"], cwd=sources, env=environment).returncode:
                 return "the web UI does not lead to the faults"
-        return misses
+        return f"{len(judge.misses)} misses" if judge.misses else 0
 
 
 if __name__ == "__main__":
