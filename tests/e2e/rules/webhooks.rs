@@ -21,8 +21,8 @@ fn summary(message: &Value) -> String {
     format!("{} {}: {}", message["groupLabels"]["alertname"], message["status"], alerts.join(", ")).replace('"', "")
 }
 
-fn plan(dir: &Path, mut rules: Value) -> ProcessPlan {
-    fs::write(dir.join("rules.yml"), RULES).unwrap();
+fn plan(dir: &Path, rule_file: &str, mut rules: Value) -> ProcessPlan {
+    fs::write(dir.join("rules.yml"), rule_file).unwrap();
     rules["files"] = json!([dir.join("rules.yml")]);
     ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir) }
 }
@@ -32,7 +32,8 @@ fn a_restart_repeats_neither_a_firing_alert_nor_its_end() {
     let dir = tempfile::tempdir().unwrap();
     let ((hook, received), (chat, chatted)) = (webhook(0), webhook(0));
     let chats = json!([{ "format": "discord", "url": format!("http://{chat}") }]);
-    let plan = plan(dir.path(), json!({ "webhooks": [format!("http://{hook}")], "chats": chats }));
+    let plan =
+        plan(dir.path(), RULES, json!({ "webhooks": [format!("http://{hook}")], "chats": chats })).with_fast_timers();
     for (length, wanted) in [
         (15, "Long firing: 10 firing"),
         (25, "Long firing: 10 firing, 20 firing"),
@@ -54,50 +55,111 @@ fn a_restart_repeats_neither_a_firing_alert_nor_its_end() {
 
 mod suite_prometheus {
     use super::*;
+    use std::collections::BTreeSet;
 
-    #[test]
-    fn a_webhook_gets_the_messages_that_alertmanager_sends_for_the_same_alerts() {
-        let dir = tempfile::tempdir().unwrap();
-        let ((own, ours), (other, theirs)) = (webhook(0), webhook(0));
-        let route =
-            json!({ "group_by": ["alertname"], "group_wait": "3s", "group_interval": "3s", "repeat_interval": "90s" });
-        let receivers = json!([{ "name": "hook", "webhook_configs": [{ "url": format!("http://{other}") }] }]);
-        let mut config = json!({ "route": route, "receivers": receivers });
-        config["route"]["receiver"] = "hook".into();
-        fs::write(dir.path().join("alertmanager.yml"), config.to_string()).unwrap();
-        let (_manager, manager) = alertmanager(dir.path());
-        let rules = json!({ "webhooks": [format!("http://{own}")], "webhook_route": route, "alertmanagers": [format!("http://{manager}")] });
-        let process = OutriggerProcess::start_accepting(&plan(dir.path(), rules), DEADLINE).unwrap();
-        let mut ended = std::collections::BTreeSet::new();
-        let mut expect = |wanted: &[&str]| {
-            let [ours, mut theirs] = [&ours, &theirs].map(|received| {
-                let mut messages: Vec<Value> =
-                    wanted.iter().map(|_| received.recv_timeout(DEADLINE).unwrap()).collect();
-                messages.sort_by_key(summary);
-                messages
+    /// With it the rules resend their alerts every two seconds. It also divides Outrigger's `repeat_interval`.
+    const SPEEDUP: u32 = 30;
+
+    /// Outrigger and an Alertmanager that it sends its alerts to, each with a webhook behind the same route.
+    struct SideBySide {
+        process: OutriggerProcess,
+        _alertmanager: ExternalProcess,
+        alertmanager_address: SocketAddr,
+        ours: mpsc::Receiver<Value>,
+        theirs: mpsc::Receiver<Value>,
+        /// The fingerprints of the alerts whose end Alertmanager has sent.
+        ended: BTreeSet<String>,
+    }
+
+    impl SideBySide {
+        fn start(dir: &Path, rule_file: &str, mut route: Value, repeat_seconds: u32) -> SideBySide {
+            route["repeat_interval"] = format!("{repeat_seconds}s").into();
+            let (own, ours) = webhook(0);
+            let (other, theirs) = webhook(0);
+            let receivers = json!([{ "name": "hook", "webhook_configs": [{ "url": format!("http://{other}") }] }]);
+            let mut config = json!({ "route": route, "receivers": receivers });
+            config["route"]["receiver"] = "hook".into();
+            fs::write(dir.join("alertmanager.yml"), config.to_string()).unwrap();
+            let (running, address) = alertmanager(dir);
+            route["repeat_interval"] = format!("{}s", repeat_seconds * SPEEDUP).into();
+            let rules = json!({
+                "webhooks": [format!("http://{own}")],
+                "webhook_route": route,
+                "alertmanagers": [format!("http://{address}")],
             });
+            let plan = ProcessPlan { timer_speedup: SPEEDUP, ..plan(dir, rule_file, rules) };
+            let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+            let ended = BTreeSet::new();
+            SideBySide { process, _alertmanager: running, alertmanager_address: address, ours, theirs, ended }
+        }
+
+        /// Checks the next messages of both webhooks.
+        #[track_caller]
+        fn expect(&mut self, wanted: &[&str]) {
+            let ours = next_messages(&self.ours, wanted.len());
+            let mut theirs = next_messages(&self.theirs, wanted.len());
             for ((ours, theirs), wanted) in ours.iter().zip(&mut theirs).zip(wanted) {
                 // Alertmanager repeats a resolution that was resent to it just before a message of its group.
                 let alerts = theirs["alerts"].as_array_mut().unwrap();
                 let count = alerts.len();
-                alerts.retain(|alert| alert["status"] == "firing" || ended.insert(alert["fingerprint"].to_string()));
+                alerts
+                    .retain(|alert| alert["status"] == "firing" || self.ended.insert(alert["fingerprint"].to_string()));
                 let common = (alerts.len() == count).then_some("commonLabels");
                 assert_eq!([summary(ours), summary(theirs)], [*wanted; 2]);
                 for key in ["version", "groupKey", "groupLabels", "truncatedAlerts"].into_iter().chain(common) {
                     assert_eq!(ours[key], theirs[key], "{key}");
                 }
             }
-        };
-        send(&process, 35);
-        expect(&["Full firing: 30 firing", "Long firing: 10 firing, 20 firing"]);
-        send(&process, 15);
-        expect(&["Full resolved: 30 resolved", "Long firing: 10 firing, 20 resolved"]);
-        // The rules resend all three after a minute, which neither passes on. The reminder comes later.
+        }
+
+        /// When Alertmanager last received the one alert that fires.
+        fn last_update(&self) -> Value {
+            let mut alerts = get(self.alertmanager_address, "/api/v2/alerts", DEADLINE).unwrap().json().unwrap();
+            alerts[0]["updatedAt"].take()
+        }
+    }
+
+    fn next_messages(received: &mpsc::Receiver<Value>, count: usize) -> Vec<Value> {
+        let mut messages: Vec<Value> = (0..count).map(|_| received.recv_timeout(DEADLINE).unwrap()).collect();
+        messages.sort_by_key(summary);
+        messages
+    }
+
+    #[test]
+    fn a_webhook_gets_the_messages_that_alertmanager_sends_for_the_same_alerts() {
+        let dir = tempfile::tempdir().unwrap();
+        let route = json!({ "group_by": ["alertname"], "group_wait": "3s", "group_interval": "3s" });
+        let mut both = SideBySide::start(dir.path(), RULES, route, 3_600);
+        send(&both.process, 35);
+        both.expect(&["Full firing: 30 firing", "Long firing: 10 firing, 20 firing"]);
+        send(&both.process, 15);
+        both.expect(&["Full resolved: 30 resolved", "Long firing: 10 firing, 20 resolved"]);
+        // The rules resend all three every two seconds. Three resends outlast `group_interval`, so one that was passed on
+        // would come before the last message.
+        for _ in 0..3 {
+            let before = both.last_update();
+            eventually("the alert is resent", || both.last_update() != before);
+        }
+        send(&both.process, 0);
+        both.expect(&["Long resolved: 10 resolved"]);
+    }
+
+    #[test]
+    fn reminders_come_as_from_alertmanager_and_do_not_wait_for_a_resend() {
+        let dir = tempfile::tempdir().unwrap();
+        // The rule is evaluated only once, so it never resends its alert.
+        let rule = json!({ "alert": "Long", "expr": "vector(1)", "labels": { "over": "10" } });
+        let rule_file = json!({ "groups": [{ "name": "shop", "interval": "1h", "rules": [rule] }] });
+        let route = json!({ "group_by": ["alertname"], "group_wait": "1s", "group_interval": "1s" });
         let begun = Instant::now();
-        assert_eq!((ours.recv_timeout(Duration::from_secs(80)).ok(), theirs.try_recv().ok()), (None, None));
-        expect(&["Long firing: 10 firing"]);
-        assert!(begun.elapsed() < Duration::from_secs(110), "{:?}", begun.elapsed());
-        send(&process, 0);
-        expect(&["Long resolved: 10 resolved"]);
+        let mut both = SideBySide::start(dir.path(), &rule_file.to_string(), route, 3);
+        for reminders in 0..3 {
+            let message = both.ours.recv_timeout(DEADLINE).unwrap();
+            assert_eq!(summary(&message), "Long firing: 10 firing");
+            assert!(begun.elapsed() >= reminders * Duration::from_secs(3), "reminder {reminders} is early");
+        }
+        // Alertmanager has been sending its own meanwhile.
+        assert_eq!(summary(&both.theirs.recv_timeout(DEADLINE).unwrap()), "Long firing: 10 firing");
+        both.expect(&["Long firing: 10 firing"]);
     }
 }

@@ -50,15 +50,18 @@ async fn what_comes_together_is_sent_together() {
 #[tokio::test]
 async fn a_lonely_report_waits_a_moment_and_no_longer() {
     let (outbox, inbox) = outbox(16, Counter::default());
-    let (sent, task) = drain(inbox, DELAY);
-    let mut task = Box::pin(task);
     let started = Instant::now();
+    let sent_after = Mutex::new(Vec::new());
+    let mut task = Box::pin(inbox.drain(DELAY, |_| {
+        sent_after.lock().unwrap().push(started.elapsed());
+        async {}
+    }));
     outbox.put(1);
-    assert!(tokio::time::timeout(DELAY / 2, &mut task).await.is_err());
-    assert!(sent.lock().unwrap().is_empty() || started.elapsed() >= DELAY);
-    // Timers fire in order, and this one is set after the one of the report.
+    // The first poll sets the report's timer. Timers fire in order, so the one of the second timeout fires after it.
+    assert!(tokio::time::timeout(Duration::ZERO, &mut task).await.is_err());
     assert!(tokio::time::timeout(DELAY, &mut task).await.is_err());
-    assert_eq!(*sent.lock().unwrap(), [[1]]);
+    let sent_after = sent_after.lock().unwrap();
+    assert!(matches!(sent_after[..], [waited] if waited >= DELAY), "{sent_after:?}");
 }
 
 #[tokio::test]

@@ -243,7 +243,7 @@ fn a_compressed_body_is_paid_for_twice() {
 #[test]
 fn a_body_that_swells_is_refused_where_it_passes_the_limit() {
     let limits = limits(64 * MIB, MIB);
-    let packed = gzip(&vec![0; 40 << 20]);
+    let packed = gzip(&vec![0; 8 << 20]);
     assert!(packed.len() < 60_000);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_time().build().unwrap();
     let body = frames([&packed]);
@@ -342,28 +342,24 @@ fn a_small_body_with_much_in_it_does_not_hold_up_the_event_loop() {
         state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         state.to_be_bytes()[0]
     };
-    let plain: Vec<u8> = (0..8 << 20).map(|index| if index % 1_024 < 16 { random() } else { b'x' }).collect();
+    let plain: Vec<u8> = (0..2 << 20).map(|index| if index % 1_024 < 16 { random() } else { b'x' }).collect();
     let mut packed = gzip(&plain);
     assert!(packed.len() < INLINE_BYTES_MAX && plain.len() < SWELLING_MAX * packed.len(), "{}", packed.len());
     // The last bytes are wrong, so that nothing but the decompression is seen.
     packed.iter_mut().rev().take(8).for_each(|byte| *byte ^= 1);
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_time().build().unwrap();
-    let limits = limits(256 * MIB, 64 * MIB);
-    // How fast another thread takes over is the system's affair, so once in many times is enough; without help it never
-    // happens.
-    let is_served = (0..50).any(|_| {
-        let served = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
-        let (packed, limits, sees) = (packed.clone(), limits.clone(), served.clone());
-        let reading = runtime.spawn(async move {
-            tokio::runtime::Handle::current()
-                .spawn(async move { served.store(true, std::sync::atomic::Ordering::Release) });
-            let error = read(frames([packed]), None, Coding::Gzip, &limits).await.err().unwrap();
-            assert_eq!(error.class(), ErrorClass::Invalid);
-            sees.load(std::sync::atomic::Ordering::Acquire)
-        });
-        runtime.block_on(reading).unwrap()
+    let (started_tx, started_rx) = std::sync::mpsc::sync_channel(2);
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(1).enable_time();
+    builder.on_thread_start(move || {
+        basics::ignore_error(started_tx.try_send(()), "only two threads are awaited");
     });
-    assert!(is_served, "another connection waited until everything was decompressed");
+    let runtime = builder.build().unwrap();
+    started_rx.recv_timeout(testkit::DEADLINE).expect("the worker starts");
+    let limits = limits(256 * MIB, 64 * MIB);
+    let reading = runtime.spawn(async move { read(frames([packed]), None, Coding::Gzip, &limits).await.err() });
+    assert_eq!(runtime.block_on(reading).unwrap().unwrap().class(), ErrorClass::Invalid);
+    // The runtime starts another thread only when its worker hands its connections over.
+    started_rx.recv_timeout(testkit::DEADLINE).expect("another thread serves the other connections");
 }
 
 #[tokio::test(flavor = "multi_thread")]

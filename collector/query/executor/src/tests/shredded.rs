@@ -244,9 +244,14 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 #[test]
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
-    let snapshot = part_of(lines, PartSettings::SEALED.fit_into(64 * MIB));
-    let result = search(&snapshot, &request_for("body.key7=7"), &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    let request = request_for("body.key7=7");
+    let snapshot = part_of(lines.clone(), PartSettings::SEALED.fit_into(64 * MIB));
+    let result = search(&snapshot, &request, &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
+    // The same lines in row groups of the usual size do not fit, so the smaller row groups are the reason.
+    let snapshot = part_of(lines, PartSettings::SEALED);
+    let result = search(&snapshot, &request, &guard_of(u32::MAX.into(), 6 * MIB)).unwrap();
+    assert_eq!(result.cut_short, Some(CutShort::Memory));
 }
 
 #[test]
