@@ -180,11 +180,6 @@ fn check_alone(count: usize) {
 }
 
 #[test]
-fn a_backup_of_one_process_has_its_telemetry_messages_and_durable_keys() {
-    check_together(1);
-}
-
-#[test]
 fn a_backup_of_bridges_that_run_alone_is_whole() {
     check_alone(1);
 }

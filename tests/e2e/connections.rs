@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually};
+use tests::prometheus::Prometheus;
 
 /// Nearly as many as the process may have files open.
 const SILENT: usize = 970;
@@ -25,14 +26,17 @@ fn response_time(at: SocketAddr, method: &str, path: &str) -> Duration {
 #[test]
 fn doctor_names_an_event_loop_that_stood_still() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+    let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let mut doctor = Command::new(binary_path());
     doctor.args(["doctor", "--url", &format!("http://{}", process.web)]).current_dir(dir.path());
-    // The process samples its own metrics every 15 seconds, and a stall shows between two samples.
+    // A stall shows between two samples of the process's own metrics.
+    let own = Prometheus::at(process.web, Some("_self"));
+    eventually("the event loop has a sample", || !own.now("{__name__=~'outrigger_event_loop.*'}").is_empty());
+    process.signal(Signal::STOP).unwrap();
+    std::thread::sleep(Duration::from_secs(2));
+    process.signal(Signal::CONT).unwrap();
     eventually("doctor names the stall", || {
-        process.signal(Signal::STOP).unwrap();
-        std::thread::sleep(Duration::from_secs(2));
-        process.signal(Signal::CONT).unwrap();
         String::from_utf8_lossy(&doctor.output().unwrap().stdout).contains("the event loop `main` of outrigger stalled")
     });
 }

@@ -91,7 +91,7 @@ fn send(process: &OutriggerProcess, spans: &[Value]) {
 #[test]
 fn the_graph_jaeger_and_the_series_have_the_same_edges_also_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
-    let plan = ProcessPlan::in_dir(dir.path());
+    let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let end = now() - Duration::from_secs(600);
     let link = |trace: u8, id: u8| json!({ "traceId": format!("{trace:032x}"), "spanId": format!("{id:016x}") });

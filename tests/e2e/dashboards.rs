@@ -502,7 +502,8 @@ mod suite_prometheus {
     #[test]
     fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
         let dir = tempfile::tempdir().unwrap();
-        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         let (cache, queue) = (process.cache_resp(), process.queue_http());
         let other_dir = tempfile::tempdir().unwrap();
         let bereft = Bereft::start(other_dir.path(), "");

@@ -21,7 +21,8 @@ fn central(dir: &Path, otlp: SocketAddr) -> OutriggerProcess {
 fn edge(dir: &Path, otlp: SocketAddr) -> OutriggerProcess {
     let collector_yaml =
         format!("  forward: [{{ name: central, endpoint: \"http://{otlp}\", signals: [logs, metrics] }}]\n");
-    OutriggerProcess::start_accepting(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir) }, DEADLINE).unwrap()
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir) };
+    OutriggerProcess::start_accepting(&plan.with_fast_timers(), DEADLINE).unwrap()
 }
 
 pub(crate) fn send(process: &OutriggerProcess, number: usize) {

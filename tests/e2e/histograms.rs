@@ -122,7 +122,8 @@ fn the_bare_name_of_a_classic_histogram_draws_its_percentiles() {
 #[test]
 fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
     let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path(), "");
+    let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     // Service, role of its proxy, kind, the group of the parent, and typical seconds. Some groups are no requests.
     let groups = [
         ("web", "", 2, None, 0.09),

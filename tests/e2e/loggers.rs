@@ -106,37 +106,41 @@ fn check_results(process: &OutriggerProcess) {
     assert_eq!(found("service=kubernetes-events level:warn Back-off").as_array().unwrap().len(), ROUNDS);
 }
 
-#[test]
-fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = ProcessPlan::in_dir(dir.path());
-    let process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
-    let is_success = |body: &str| body.contains("order accepted") || body.contains("/pay/1");
-    send(&process, "/v1/logs", &request(is_success, &(1..24).map(|step| step * 300).collect::<Vec<_>>()));
-    send(
-        &process,
-        "/v1/logs",
-        &request(|body| !is_success(body), &(0..ROUNDS as u64).map(|round| 60 + round * 5).collect::<Vec<_>>()),
-    );
-    let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos().to_string();
-    let span = json!({ "traceId": TRACE, "spanId": "00f067aa0ba902b7", "name": "pay", "startTimeUnixNano": start, "endTimeUnixNano": start });
-    send(&process, "/v1/traces", &json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] }));
-    crate::endings::balanced_spans(&process);
-    check_results(&process);
-    process.kill().unwrap();
+mod suite_proofs {
+    use super::*;
 
-    let mut process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
-    process.wait_replayed(DEADLINE).unwrap();
-    check_results(&process);
-    process.kill().unwrap();
+    #[test]
+    fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan = ProcessPlan::in_dir(dir.path());
+        let process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
+        let is_success = |body: &str| body.contains("order accepted") || body.contains("/pay/1");
+        send(&process, "/v1/logs", &request(is_success, &(1..24).map(|step| step * 300).collect::<Vec<_>>()));
+        send(
+            &process,
+            "/v1/logs",
+            &request(|body| !is_success(body), &(0..ROUNDS as u64).map(|round| 60 + round * 5).collect::<Vec<_>>()),
+        );
+        let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos().to_string();
+        let span = json!({ "traceId": TRACE, "spanId": "00f067aa0ba902b7", "name": "pay", "startTimeUnixNano": start, "endTimeUnixNano": start });
+        send(&process, "/v1/traces", &json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] }));
+        crate::endings::balanced_spans(&process);
+        check_results(&process);
+        process.kill().unwrap();
 
-    let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), DEADLINE).unwrap();
-    process.wait_replayed(DEADLINE).unwrap();
-    let web = process.web;
-    let is_sealed =
-        || Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
-    process.wait_until("sealed its head", DEADLINE, is_sealed).unwrap();
-    balanced(&process);
-    check_results(&process);
-    stopped_cleanly(process);
+        let mut process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
+        process.wait_replayed(DEADLINE).unwrap();
+        check_results(&process);
+        process.kill().unwrap();
+
+        let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), DEADLINE).unwrap();
+        process.wait_replayed(DEADLINE).unwrap();
+        let web = process.web;
+        let is_sealed =
+            || Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
+        process.wait_until("sealed its head", DEADLINE, is_sealed).unwrap();
+        balanced(&process);
+        check_results(&process);
+        stopped_cleanly(process);
+    }
 }

@@ -261,8 +261,9 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
 fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path());
-    for round in 0..200 {
-        send(&process, &records_of(&format!("anna{round}"), 50));
+    let records: Vec<String> = (0..200).flat_map(|user| records_of(&format!("anna{user}"), 50)).collect();
+    for request in records.chunks(500) {
+        send(&process, request);
     }
     let (all, some) = (count(&process, ""), count(&process, "anna7"));
     assert_eq!((all, some), (10_000, 50));

@@ -100,10 +100,12 @@ fn all_files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 #[test]
 fn data_of_a_later_version_is_refused_and_no_byte_of_it_changes() {
+    let dir = unpacked("0.1.0");
+    let plan = ProcessPlan::in_dir(dir.path());
     for file in VERSION_FILES {
-        let dir = unpacked("0.1.0");
-        let plan = ProcessPlan::in_dir(dir.path());
-        VERSION_FORMAT.write(&OsDisk, &plan.data_dir.join(file), &[b"99.0.0"]).unwrap();
+        let path = plan.data_dir.join(file);
+        let original = fs::read(&path).unwrap();
+        VERSION_FORMAT.write(&OsDisk, &path, &[b"99.0.0"]).unwrap();
         let before = all_files(&plan.data_dir);
         let mut process = OutriggerProcess::start(&plan).unwrap();
         let status = process.wait_end(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
@@ -112,6 +114,7 @@ fn data_of_a_later_version_is_refused_and_no_byte_of_it_changes() {
         assert!(printed.contains("written by version 99.0.0") && printed.contains("a backup"), "{file}: {printed}");
         let is_unchanged = all_files(&plan.data_dir) == before;
         assert!(is_unchanged, "a start that {file} refused has changed the data");
+        fs::write(&path, original).unwrap();
     }
 }
 

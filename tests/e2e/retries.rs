@@ -21,6 +21,10 @@ const PAUSE: Duration = Duration::from_millis(2);
 
 #[test]
 fn what_is_sent_again_after_a_kill_is_stored_once() {
+    check_kills(2);
+}
+
+fn check_kills(kill_count: usize) {
     let dir = tempfile::tempdir().unwrap();
     let target = reserve_address().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB").with_small_heads();
@@ -32,7 +36,7 @@ fn what_is_sent_again_after_a_kill_is_stored_once() {
         let (is_over, repeated) = (&is_over, &repeated);
         let run = |(number, answered)| move || Sender::new(target, number).run(is_over, answered, repeated);
         let senders: Vec<_> = (0..).zip(&answered).map(|sender| scope.spawn(run(sender))).collect();
-        for round in 0..rounds(6, 100) {
+        for round in 0..kill_count {
             wait_for_responses(&answered);
             thread::sleep(Duration::from_millis(300 + 150 * (round as u64 % 4)));
             process.kill().unwrap();
@@ -45,7 +49,7 @@ fn what_is_sent_again_after_a_kill_is_stored_once() {
     });
     let repeated = repeated.into_inner();
     println!("{} requests, {repeated} of them sent again after they were answered", history.len());
-    assert!(repeated >= SENDERS * rounds(6, 100) as u64 / 2, "{repeated} retries prove nothing");
+    assert!(repeated >= SENDERS * kill_count as u64 / 2, "{repeated} retries prove nothing");
     kept_whole(&mut process, &history);
     stopped_cleanly(process);
 }
@@ -122,4 +126,13 @@ impl Sender {
 fn is_taken(connection: &mut HttpConnection, body: &[u8]) -> bool {
     let headers = [("content-type", "application/x-protobuf")];
     connection.request("POST", "/v1/logs", &headers, body).is_ok_and(|response| response.status == 200)
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn what_is_sent_again_after_many_kills_is_stored_once() {
+        check_kills(rounds(6, 100));
+    }
 }

@@ -199,7 +199,7 @@ fn the_shipped_rules_work_in_the_default_tenant_and_name_metrics_that_exist() {
     let rules = dir.path().join("alerts.yml");
     fs::write(&rules, &text).unwrap();
     let collector_yaml = format!("  rules: {{ files: [{}], interval: 1s }}\n", json!(rules));
-    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_fast_timers();
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let (web, mut queue) = (process.web, HttpConnection::connect(process.queue_http(), DEADLINE).unwrap());
     let mut post = |path: &str, body: &Value| {

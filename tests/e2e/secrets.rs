@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually, reserve_address};
 
 const MARKER: &str = "quokkajinx";
@@ -50,30 +50,30 @@ fn serve(
     (address, paths)
 }
 
-#[test]
-fn send_and_demo_deliver_through_the_one_address_of_a_proxy() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path(), "");
+/// Runs a command whose `--url` is a proxy in front of `process`, and checks that its log records pass through the proxy.
+#[track_caller]
+fn deliver_through_a_proxy(process: &OutriggerProcess, dir: &Path, command: &str, variables: &[(&str, &str)]) {
     let web = process.web;
     let (proxy, paths) = serve(move |method, path, headers, body| {
         let path = path.strip_prefix("/outrigger").unwrap();
         let response = HttpConnection::connect(web, DEADLINE).unwrap().request(method, path, headers, body).unwrap();
         (format!("{} OK", response.status), response.body)
     });
+    let (is_done, printed) = run(dir, &format!("{command} --url http://{proxy}/outrigger"), variables);
+    assert!(is_done, "{printed}");
+    let paths = paths.lock().unwrap();
+    assert!(paths.iter().any(|path| path == "/outrigger/v1/logs"), "{command}: {paths:?}");
+}
+
+#[test]
+fn send_delivers_through_the_one_address_of_a_proxy() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
     std::fs::write(dir.path().join("mill.log"), "INFO ground\n").unwrap();
     // An option outranks a variable.
     let elsewhere = format!("http://{}", process.otlp_http);
-    for (command, variables) in
-        [("send mill.log", &[("OUTRIGGER_OTLP_URL", &*elsewhere)][..]), ("demo --once --rate 1", &[])]
-    {
-        let (is_done, printed) = run(dir.path(), &format!("{command} --url http://{proxy}/outrigger"), variables);
-        assert!(is_done, "{printed}");
-        let paths = std::mem::take(&mut *paths.lock().unwrap());
-        assert!(paths.iter().any(|path| path == "/outrigger/v1/logs"), "{command}: {paths:?}");
-    }
+    deliver_through_a_proxy(&process, dir.path(), "send mill.log", &[("OUTRIGGER_OTLP_URL", &elsewhere)]);
     found(&process, "service:mill ground", 1);
-    let services = get(web, "/api/v1/services", DEADLINE).unwrap().text();
-    assert!(services.contains("checkout"), "{services}");
 }
 
 #[test]
@@ -186,4 +186,17 @@ fn a_field_is_masked_although_a_protocol_has_flattened_it() {
         Some(response.text()).filter(|text| text.contains("street"))
     });
     assert!(!records.contains(MARKER) && !trace.contains(MARKER), "{records}\n{trace}");
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn demo_delivers_through_the_one_address_of_a_proxy() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path(), "");
+        deliver_through_a_proxy(&process, dir.path(), "demo --once --rate 1", &[]);
+        let services = get(process.web, "/api/v1/services", DEADLINE).unwrap().text();
+        assert!(services.contains("checkout"), "{services}");
+    }
 }

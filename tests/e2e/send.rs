@@ -111,12 +111,10 @@ fn a_pipe_is_sent_while_it_is_open() {
         input.write_all(format!("{line}\n").as_bytes()).unwrap();
     };
     write("stderr", "boom");
-    let is_sent = (0..100).any(|_| {
+    eventually("the line of standard error is sent", || {
         write("stdout", "busy");
-        std::thread::sleep(Duration::from_millis(100));
         search_all(process.web, "boom tag=a").unwrap().records.len() == 1
     });
-    assert!(is_sent);
     drop(input);
     assert_eq!(sender.end(dir.path()).0, 0);
     stopped_cleanly(process);
@@ -197,47 +195,61 @@ impl Writer<'_> {
 }
 
 #[test]
-fn following_loses_and_repeats_nothing_through_rotations_and_restarts() {
-    for copies in [false, true] {
-        let dir = tempfile::tempdir().unwrap();
-        let process = start(dir.path(), "");
-        let (mut writer, follow) =
-            (Writer { dir: dir.path(), count: 0 }, || Sender::start(&process, dir.path(), "-f app.log"));
-        let sender = follow();
+fn following_loses_and_repeats_nothing_through_renames_and_restarts() {
+    check_following(Rotation::Rename);
+}
+
+#[test]
+fn following_loses_and_repeats_nothing_through_truncations_and_restarts() {
+    check_following(Rotation::CopyAndTruncate);
+}
+
+#[derive(PartialEq)]
+enum Rotation {
+    Rename,
+    CopyAndTruncate,
+}
+
+fn check_following(rotation: Rotation) {
+    let copies = rotation == Rotation::CopyAndTruncate;
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let (mut writer, follow) =
+        (Writer { dir: dir.path(), count: 0 }, || Sender::start(&process, dir.path(), "-f app.log"));
+    let sender = follow();
+    writer.write();
+    writer.check(&process);
+    assert_eq!(follow().end(dir.path()).0, 64, "a second follower would repeat everything");
+    for _ in 0..2 {
+        writer.write();
+        writer.rotate(copies);
+        if !copies {
+            // A worker that has not reopened its file yet.
+            writer.write_to("app.log.1");
+        }
         writer.write();
         writer.check(&process);
-        assert_eq!(follow().end(dir.path()).0, 64, "a second follower would repeat everything");
-        for _ in 0..2 {
-            writer.write();
-            writer.rotate(copies);
-            if !copies {
-                // A worker that has not reopened its file yet.
-                writer.write_to("app.log.1");
-            }
-            writer.write();
+        if !copies {
+            // And one that reopens long after the others.
+            writer.write_to("app.log.1");
             writer.check(&process);
-            if !copies {
-                // And one that reopens long after the others.
-                writer.write_to("app.log.1");
-                writer.check(&process);
-            }
         }
-        sender.stop(dir.path());
-        for _ in 0..3 {
-            writer.write();
-            writer.rotate(copies);
-        }
-        let sender = follow();
-        writer.check(&process);
-        writer.write();
-        writer.check(&process);
-        sender.stop(dir.path());
-        writer.write();
-        let sender = follow();
-        writer.check(&process);
-        sender.stop(dir.path());
-        stopped_cleanly(process);
     }
+    sender.stop(dir.path());
+    for _ in 0..3 {
+        writer.write();
+        writer.rotate(copies);
+    }
+    let sender = follow();
+    writer.check(&process);
+    writer.write();
+    writer.check(&process);
+    sender.stop(dir.path());
+    writer.write();
+    let sender = follow();
+    writer.check(&process);
+    sender.stop(dir.path());
+    stopped_cleanly(process);
 }
 
 #[test]

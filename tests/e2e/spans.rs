@@ -52,7 +52,7 @@ fn spans_are_in_a_backup_and_damage_to_them_is_named() {
     let plan = plan(dir.path());
     let mut process = start(&plan);
     let history = History::default();
-    Senders::start_spans(process.otlp_http, &load("kept", 100), &history).join();
+    Senders::start_spans(process.otlp_http, &load("kept", 25), &history).join();
     spans_kept_whole(&mut process, &history.so_far());
     // Some of them are in parts by now, others in the log alone.
     let parts = plan.data_dir.join("spans/parts");

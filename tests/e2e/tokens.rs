@@ -88,7 +88,7 @@ fn a_token_opens_what_its_scope_and_tenant_say_and_is_replaced_without_a_restart
     let reader = new_token("shop-reader", "query", &["shop"]);
     let other = new_token("bank-reader", "query", &["bank"]);
     write_tokens(&file, &[&shop, &reader, &other]);
-    let mut plan = ProcessPlan::in_dir(dir.path());
+    let mut plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
     plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
     let process = start_ready(&plan);
     // The same bytes again would be a retry, which is answered and not stored twice.

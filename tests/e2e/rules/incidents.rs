@@ -38,7 +38,7 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(0);
     let collector_yaml = format!("  rules: {}\n", json!({ "webhooks": [format!("http://{hook}")] }));
-    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_fast_timers();
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     command(
         &process,
