@@ -122,20 +122,6 @@ fn lengths_that_lie_are_invalid_and_reserve_nothing() {
     attack.end();
 }
 
-#[test]
-fn the_most_records_that_are_taken_are_paid_for() {
-    let attack = Attack::begin();
-    let packed = gzip(&around(&[0x12, 0x00].repeat(262_144)));
-    assert!(packed.len() < 3_000, "{} bytes", packed.len());
-    assert_eq!(attack.grpc(&packed, Some("gzip")), "0");
-    attack.runtime.block_on(async {
-        attack.collector.wait_until_stored().await;
-        assert_eq!(attack.collector.account().await["stored"], 262_144);
-        let used = attack.collector.used_memory();
-        assert!((5 * MIB..48 * MIB).contains(&used), "{used}");
-    });
-}
-
 mod suite_proofs {
     use super::*;
 
@@ -231,5 +217,19 @@ mod suite_proofs {
             assert!(taken.peak_bytes < 20 * MIB, "{coding}: {taken:?}");
         }
         assert_eq!(collector.used_memory(), 0);
+    }
+
+    #[test]
+    fn the_most_records_that_are_taken_are_paid_for() {
+        let attack = Attack::begin();
+        let packed = gzip(&around(&[0x12, 0x00].repeat(262_144)));
+        assert!(packed.len() < 3_000, "{} bytes", packed.len());
+        assert_eq!(attack.grpc(&packed, Some("gzip")), "0");
+        attack.runtime.block_on(async {
+            attack.collector.wait_until_stored().await;
+            assert_eq!(attack.collector.account().await["stored"], 262_144);
+            let used = attack.collector.used_memory();
+            assert!((5 * MIB..48 * MIB).contains(&used), "{used}");
+        });
     }
 }

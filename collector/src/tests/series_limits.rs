@@ -77,23 +77,6 @@ fn with_series_max(series_max: u32, setup: Setup) -> Setup {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
-    for form in Form::ALL {
-        let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
-        for (ids, later_ms) in [(0..1_000, 0), (1_000..5_000, 0), (0..1_000, 1_000)] {
-            assert_eq!(form.send(&collector, ids, time_ms + later_ms).await, 0);
-        }
-        let small = Harness::open(Setup { memory_bytes: SMALL_BYTES, ..collector.stop() });
-        assert_eq!(stored_and_dropped(&small).await, (6_000, 0), "{form:?}");
-        assert!(small.components.metrics.history.head_stats().bytes < SMALL_BYTES / 2, "{form:?}");
-        assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2, "{form:?}");
-        small.save_metrics();
-        let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
-        assert_eq!(form.total(&large).await, if matches!(form, Form::Delta) { 6_000 } else { 5_000 }, "{form:?}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_deltas() {
     for (form, total, series) in [(Form::Gauge, 100, 10), (Form::Delta, 150, 100)] {
         let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
@@ -226,5 +209,22 @@ mod suite_proofs {
         large.wait_until_stored().await;
         assert_eq!(ask(&large, "sum(increase(c_total[5m] anchored))").await[0]["value"][1], "50000");
         assert_eq!(ask(&large, "sum(increase(h_count[5m] anchored))").await[0]["value"][1], "5000");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
+        for form in Form::ALL {
+            let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
+            for (ids, later_ms) in [(0..1_000, 0), (1_000..5_000, 0), (0..1_000, 1_000)] {
+                assert_eq!(form.send(&collector, ids, time_ms + later_ms).await, 0);
+            }
+            let small = Harness::open(Setup { memory_bytes: SMALL_BYTES, ..collector.stop() });
+            assert_eq!(stored_and_dropped(&small).await, (6_000, 0), "{form:?}");
+            assert!(small.components.metrics.history.head_stats().bytes < SMALL_BYTES / 2, "{form:?}");
+            assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2, "{form:?}");
+            small.save_metrics();
+            let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
+            assert_eq!(form.total(&large).await, if matches!(form, Form::Delta) { 6_000 } else { 5_000 }, "{form:?}");
+        }
     }
 }

@@ -31,9 +31,10 @@ fn the_page_is_what_prometheus_expects() {
 }
 
 #[test]
-fn a_million_label_values_are_a_bounded_number_of_series_and_nothing_is_lost() {
+fn very_many_label_values_are_a_bounded_number_of_series_and_nothing_is_lost() {
     let registry = Registry::new();
-    for number in 0..1_000_000u32 {
+    let count = testkit::random_cases::scaled(1_000_000);
+    for number in 0..count {
         registry.counter(&REQUESTS, &[&number.to_string()]).inc();
     }
     registry.source(|samples| {
@@ -49,7 +50,7 @@ fn a_million_label_values_are_a_bounded_number_of_series_and_nothing_is_lost() {
         let values = page.lines().filter(|line| line.starts_with(name)).map(|line| line.rsplit(' ').next().unwrap());
         values.map(|value| value.parse::<f64>().unwrap()).sum()
     };
-    assert!((sum("test_requests_total{") - 1_000_000.0).abs() < 0.5);
+    assert!((sum("test_requests_total{") - f64::from(count)).abs() < 0.5);
     assert!((sum("test_open{") - 5_000.0).abs() < 0.5);
 }
 

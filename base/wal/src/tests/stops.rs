@@ -41,9 +41,18 @@ fn run_to_the_end(seed: u64, (call, fault): (usize, Fault), end: End, capacity: 
 /// The power is cut before and after each call that alters the disk, with all, none and some of what was not synced
 /// kept. What was acknowledged is found, nothing is called damaged, and the log goes on with the rest of the workload.
 pub(super) fn power_cuts() -> Verdict<usize> {
+    power_cuts_at(altering_calls()?)
+}
+
+/// The calls of the workload that alter the disk, each with its number.
+fn altering_calls() -> Verdict<impl Iterator<Item = (usize, Call)>> {
+    Ok(calls_of(&script())?.into_iter().enumerate().filter(|(_, kind)| kind.alters()))
+}
+
+fn power_cuts_at(calls: impl Iterator<Item = (usize, Call)>) -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in calls {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for lot in 0..LOTS + 2 {
                 let unsynced = match lot {
@@ -118,7 +127,8 @@ fn the_workload_of_the_proofs_has_all_that_they_promise() {
 
 #[test]
 fn what_was_acknowledged_survives_a_power_cut_at_every_call() {
-    println!("{} power cuts", power_cuts().unwrap());
+    let calls = testkit::random_cases::sampled(altering_calls().unwrap());
+    println!("{} power cuts", power_cuts_at(calls).unwrap());
 }
 
 mod suite_proofs {

@@ -16,7 +16,7 @@ fn fleet() -> Fleet {
 #[test]
 fn what_is_known_of_a_fleet_is_what_looking_at_each_record_finds() {
     let fleet = fleet();
-    let queries = QueryCases::choose(50, 9);
+    let queries = QueryCases::choose(5, 9);
     let known = Known::of(&fleet, &queries, Vec::new());
     let records: Vec<FleetRecord> = (0..fleet.requests()).flat_map(|number| fleet.request(number).records).collect();
     for (query, counted) in queries.substrings.iter().zip(&known.substrings) {

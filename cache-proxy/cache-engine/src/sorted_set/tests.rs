@@ -2,6 +2,8 @@ use super::*;
 use proptest::prelude::*;
 
 proptest! {
+    #![proptest_config(testkit::random_cases::cases(48))]
+
     /// Held against a plain sorted list.
     #[test]
     fn members_are_in_the_order_of_their_scores(changes in proptest::collection::vec((0u16..900, -5i8..5, any::<bool>()), 0..4000)) {

@@ -21,7 +21,7 @@ fn events_are_read_however_the_stream_is_cut() {
 #[test]
 fn an_event_without_end_is_given_up() {
     let mut events = Events::default();
-    let piece = vec![b'x'; 1 << 20];
-    let taken = (0..17).filter(|_| events.take(&piece).is_some()).count();
-    assert_eq!(taken, 16);
+    let piece = vec![b'x'; EVENT_BYTES_MAX];
+    assert!(events.take(&piece).is_some());
+    assert!(events.take(b"x").is_none());
 }

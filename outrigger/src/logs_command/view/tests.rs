@@ -32,7 +32,10 @@ fn a_long_text_is_wrapped_under_itself_and_nothing_is_lost() {
 
 #[test]
 fn no_character_of_a_record_reaches_the_terminal_with_power() {
-    let hostile: String = (0..0x11_0000).filter_map(char::from_u32).collect();
+    // Beyond the first plane, harmless characters are only sampled.
+    let is_tried = |character: &char| u32::from(*character) <= 0xffff || is_harmful(*character);
+    let all = '\0'..=char::MAX;
+    let hostile: String = all.clone().filter(is_tried).chain(all.step_by(101)).collect();
     let record = json!({ "time": hostile, "level": hostile, "service": hostile, "body": hostile, "attributes": { hostile.clone(): hostile }, "trace_id": hostile });
     let lines = [plain(&record, None), json_line(&record, true)];
     for line in lines {

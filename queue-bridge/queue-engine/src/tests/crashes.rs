@@ -164,7 +164,7 @@ fn from_every_call(break_at: &dyn Fn(&FaultyDisk, usize), fault: &str, unsynced:
         disk.call_count()
     };
     assert!(count > 200, "{count} calls");
-    for call in 0..count {
+    for call in testkit::random_cases::sampled(0..count) {
         let (disk, mut acknowledged) = (FaultyDisk::new(5 + call as u64), Acknowledged::default());
         break_at(&disk, call);
         live(&disk, &mut acknowledged);

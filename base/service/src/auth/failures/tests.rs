@@ -21,14 +21,14 @@ fn ten_failures_a_minute_are_free_and_each_further_one_waits() {
 }
 
 #[test]
-fn a_million_peers_take_bounded_memory_and_push_out_the_oldest() {
+fn very_many_peers_take_bounded_memory_and_push_out_the_oldest() {
     let failures = Failures::default();
     let now = Instant::now();
     for _ in 0..11 {
         failures.note(peer(0), now);
     }
     let later = now + Duration::from_secs(1);
-    for number in 1..20_000 {
+    for number in 1..u32::try_from(FAILING_PEERS_MAX).unwrap() + 100 {
         failures.note(peer(number), later);
     }
     assert_eq!(failures.by_peer.lock().len(), FAILING_PEERS_MAX);

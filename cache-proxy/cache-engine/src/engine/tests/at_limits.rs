@@ -136,7 +136,8 @@ fn no_command_removes_what_it_has_no_memory_to_send() {
 #[test]
 fn lists_that_were_popped_long_ago_are_evicted_again() {
     let (mut table, name) = (small(), "x".repeat(1_000));
-    for user in 0..10_000 {
+    // The names alone exceed the 4 MiB of the table.
+    for user in 0..4_500 {
         assert_eq!(table.say(1, &format!("rpush {name}{user} a b")), ":2");
         table.say(1, &format!("lpop {name}{user}"));
     }

@@ -3,7 +3,6 @@
 use super::*;
 use fastrand::Rng;
 
-const SEEDS: u64 = 150;
 const KEYS: [&str; 8] = ["kept:l", "kept:h", "kept:s", "kept:z", "kept:t", "kept:x", "kept:other", "plain"];
 /// Databases 2 and 3 are durable as a whole.
 const DATABASES_USED: usize = 4;
@@ -18,6 +17,11 @@ const COMMANDS: &str = "lpush L E E,rpush L E E E E E,rpush L a a a a a a a a a 
     xadd X * E E,xadd X * E E,xadd X maxlen C0 * E E,xadd X I E E,xdel X I,xtrim X maxlen C,xgroup create X g 0 mkstream,\
     xgroup destroy X g,xgroup delconsumer X g E,xgroup setid X g 0,xreadgroup group g E count C streams X >,xack X g I,\
     xautoclaim X g E 0 0 count C,exists K,publish news E";
+
+/// How many random histories a test tries. A soak tries ten times as many.
+fn seed_count() -> u64 {
+    testkit::random_cases::cases(30).cases.into()
+}
 
 fn table() -> Table {
     let mut table = Table::new(1 << 30);
@@ -103,7 +107,7 @@ fn restart<'l>(log: impl IntoIterator<Item = Option<&'l Vec<u8>>>, now_ms: i64) 
 
 #[test]
 fn a_roll_back_restores_keys_and_log_and_tells_no_client() {
-    for seed in 0..SEEDS {
+    for seed in 0..seed_count() {
         let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         assert!(table.engine.set_notices("KEA"));
         table.say(2, "psubscribe *");
@@ -152,7 +156,7 @@ fn a_commit_tells_watchers_subscribers_and_blocked_clients() {
 #[test]
 fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
     let mut trims = 0;
-    for seed in 0..SEEDS {
+    for seed in 0..seed_count() {
         let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         let (mut log, mut rewritten_from) = (Vec::new(), None);
         for _ in 0..500 {
@@ -189,7 +193,7 @@ fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
             }
         }
     }
-    assert!(trims > SEEDS * 2, "{trims}");
+    assert!(trims > seed_count() * 2, "{trims}");
 }
 
 #[test]
@@ -319,7 +323,7 @@ fn the_sample_of_the_format_is_read() {
 #[test]
 fn damaged_records_cause_no_panic() {
     testkit::fuzz_corpus::replay("cache_records", testkit::fuzz_corpus::Effort::default(), crate::fuzz_records);
-    for seed in 0..SEEDS / 3 {
+    for seed in 0..seed_count() / 3 {
         let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         (0..80).for_each(|_| run_any(&mut table, &mut rng));
         table.engine.begin_rewrite();

@@ -163,14 +163,6 @@ fn a_statistic_is_of_all_values_of_its_window() {
 }
 
 #[test]
-fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
-    let with_key = |number| Record { attributes: vec![(format!("id.{number}").into(), text("x"))], ..record("") };
-    let snapshot = sealed_snapshot_of(&numbered((0..5_000).map(with_key).collect()));
-    assert_eq!(snapshot.parts()[0].part().for_each_key(&mut |_| {}).ok(), Some(false));
-    assert_eq!(found(&snapshot, "{id_4321=`x`}", 10, false), [Timestamp(NOW.0 + 4_321)]);
-}
-
-#[test]
 fn a_result_without_time_or_memory_says_so() {
     let snapshot = sealed_snapshot_of(&samples());
     let plan = plan_of(&snapshot, "{} | json | user=``");
@@ -328,6 +320,14 @@ mod suite_proofs {
             };
             assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
         }
+    }
+
+    #[test]
+    fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
+        let with_key = |number| Record { attributes: vec![(format!("id.{number}").into(), text("x"))], ..record("") };
+        let snapshot = sealed_snapshot_of(&numbered((0..5_000).map(with_key).collect()));
+        assert_eq!(snapshot.parts()[0].part().for_each_key(&mut |_| {}).ok(), Some(false));
+        assert_eq!(found(&snapshot, "{id_4321=`x`}", 10, false), [Timestamp(NOW.0 + 4_321)]);
     }
 }
 

@@ -419,21 +419,27 @@ fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
     }
 }
 
-#[test]
-fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
-    let filter = search_lang::parse("timeout", NOW).unwrap();
-    let mut failures = 0;
-    for call in (1..40).chain([u64::MAX]) {
-        let fleet = with_remote_parts(2);
-        let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
-        fleet.owners[1].1.failing.store(call, Relaxed);
-        let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
-        assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
-        assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
-        failures += u32::from(result.cut_short.is_some());
-        assert!(snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none()));
-        fleet.owners[1].1.failing.store(0, Relaxed);
-        assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
+        let filter = search_lang::parse("timeout", NOW).unwrap();
+        let mut failures = 0;
+        for call in (1..40).chain([u64::MAX]) {
+            let fleet = with_remote_parts(2);
+            let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
+            fleet.owners[1].1.failing.store(call, Relaxed);
+            let result = search(&snapshot, &request_of(filter.clone()), &unlimited_guard()).unwrap();
+            assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
+            assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
+            failures += u32::from(result.cut_short.is_some());
+            assert!(
+                snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none())
+            );
+            fleet.owners[1].1.failing.store(0, Relaxed);
+            assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");
+        }
+        assert!(failures > 4, "{failures}");
     }
-    assert!(failures > 4, "{failures}");
 }

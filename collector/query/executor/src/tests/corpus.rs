@@ -15,14 +15,6 @@ fn any_bytes_in_the_files_of_a_part_are_survived() {
     replay("part", Effort::default(), |input| part(Arc::new(FaultyDisk::new(0)), input));
 }
 
-#[test]
-fn any_text_finds_what_the_reference_finds() {
-    let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
-    for target in ["query", "search_lang"] {
-        replay(target, Effort::default(), |input| dataset.ask(&naive::matches, input));
-    }
-}
-
 /// The parts of the samples, each as one input.
 fn sample_seeds() -> Vec<(String, Vec<u8>)> {
     let samples = [("part-2", "sample_2"), ("part-3", "sample_3")];
@@ -51,5 +43,17 @@ fn the_corpus_has_whole_parts() {
             fs::write(folder.join(&name), &bytes).unwrap();
         }
         assert!(seeds("part").iter().any(|seed| seed.bytes == bytes), "{name} is missing; UPDATE_EXPECT=1 writes it");
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn any_text_finds_what_the_reference_finds() {
+        let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
+        for target in ["query", "search_lang"] {
+            replay(target, Effort::default(), |input| dataset.ask(&naive::matches, input));
+        }
     }
 }

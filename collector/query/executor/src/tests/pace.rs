@@ -28,21 +28,6 @@ fn many_conditions_are_looked_up_from() {
     }
 }
 
-#[test]
-fn streams_are_looked_up_from() {
-    let mut records = vec![record("x"); 8];
-    for (index, record) in records.iter_mut().enumerate() {
-        let name = format!("{index}{}", "é".repeat(50_000));
-        record.stream = Arc::new(Stream {
-            resource: vec![("service.name".into(), text(&name)), ("a".into(), Value::Array(vec![text(&name)]))],
-            ..Stream::default()
-        });
-    }
-    for query in ["service:à", "a:à", "service.name:à"] {
-        assert!(looks(query, &records) >= 8, "{query}");
-    }
-}
-
 mod suite_proofs {
     use super::*;
 
@@ -68,6 +53,21 @@ mod suite_proofs {
         ] {
             let looks = looks(query, records);
             assert!(looks >= 20, "{query}: {looks} looks at 20 long texts");
+        }
+    }
+
+    #[test]
+    fn streams_are_looked_up_from() {
+        let mut records = vec![record("x"); 8];
+        for (index, record) in records.iter_mut().enumerate() {
+            let name = format!("{index}{}", "é".repeat(50_000));
+            record.stream = Arc::new(Stream {
+                resource: vec![("service.name".into(), text(&name)), ("a".into(), Value::Array(vec![text(&name)]))],
+                ..Stream::default()
+            });
+        }
+        for query in ["service:à", "a:à", "service.name:à"] {
+            assert!(looks(query, &records) >= 8, "{query}");
         }
     }
 }

@@ -91,7 +91,7 @@ proptest! {
 
 proptest! {
     // Each case reads a world hundreds of times.
-    #![proptest_config(testkit::random_cases::cases(32))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     /// The records of a result that a deadline cut are a beginning without gaps, and the next one goes on there.
     #[test]

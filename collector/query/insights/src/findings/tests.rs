@@ -193,26 +193,6 @@ fn run_query_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
 }
 
 #[test]
-fn a_fault_of_young_data_stays_named_from_look_to_look() {
-    let logs = logs(|_| None);
-    for (fails, took) in [(true, 5), (false, 900)] {
-        let spans = spans_from(100, |minute| if minute < 105 { (false, 5) } else { (fails, took) });
-        let looks = (0..15 * 60).step_by(7).map(|seconds| minute(105) + seconds * 1_000_000_000);
-        let named: Vec<bool> = looks
-            .map(|now| {
-                run_query_at(now, &logs, &spans)
-                    .faults
-                    .iter()
-                    .any(|fault| &*fault.service == "pay" && fault.until.is_none())
-            })
-            .collect();
-        let first = named.iter().position(|is_named| *is_named).expect("it is named some time");
-        assert!(first < 26, "it is named within three minutes, and not after look {first}");
-        assert!(named[first..].iter().all(|is_named| *is_named), "{named:?}");
-    }
-}
-
-#[test]
 fn what_ended_before_the_range_is_left_out() {
     let spans = spans(|minute| ((80..90).contains(&minute), 5));
     let logs = logs(|number| (80..90).contains(&number).then(|| "disk full".to_owned()));
@@ -314,4 +294,28 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
     }
     let result = run_query(&logs(|_| None), &stored(&all));
     assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"; 2]);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_fault_of_young_data_stays_named_from_look_to_look() {
+        let logs = logs(|_| None);
+        for (fails, took) in [(true, 5), (false, 900)] {
+            let spans = spans_from(100, |minute| if minute < 105 { (false, 5) } else { (fails, took) });
+            let looks = (0..15 * 60).step_by(7).map(|seconds| minute(105) + seconds * 1_000_000_000);
+            let named: Vec<bool> = looks
+                .map(|now| {
+                    run_query_at(now, &logs, &spans)
+                        .faults
+                        .iter()
+                        .any(|fault| &*fault.service == "pay" && fault.until.is_none())
+                })
+                .collect();
+            let first = named.iter().position(|is_named| *is_named).expect("it is named some time");
+            assert!(first < 26, "it is named within three minutes, and not after look {first}");
+            assert!(named[first..].iter().all(|is_named| *is_named), "{named:?}");
+        }
+    }
 }

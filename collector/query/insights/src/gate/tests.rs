@@ -327,28 +327,6 @@ fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
 }
 
 #[test]
-fn little_traffic_silence_an_early_look_and_an_incomplete_result_never_pass() {
-    let doubt = Verdict::Inconclusive;
-    check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
-    check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
-    let healthy = fleet(|_| {});
-    let early = run_query(&healthy, &GateRequest { at: time(500), ..request() });
-    assert_eq!((early.verdict, early.is_final), (doubt(Doubt::TooEarly), false));
-    assert_eq!(
-        run_query(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict,
-        doubt(Doubt::NotSeen)
-    );
-    let [logs, spans] = &healthy;
-    let mut cut = 0;
-    for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {
-        let Ok(result) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
-        cut += usize::from(result.effort.cut_short.is_some());
-        assert_eq!(result.verdict, result.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
-    }
-    assert!(cut > 5, "{cut}");
-}
-
-#[test]
 fn a_diff_names_new_and_vanished_calls_and_what_got_better() {
     let [logs, spans] = &fleet(|it| (it.queries, it.own_ms) = if it.second < 0 { (0, 200) } else { (2, 20) });
     let [one, two] = ["1", "2"].map(|version| {
@@ -391,4 +369,30 @@ fn looking_after_every_request_raises_no_more_alarms_than_promised() {
         })
     });
     assert!(alarms.count() <= 10);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn little_traffic_silence_an_early_look_and_an_incomplete_result_never_pass() {
+        let doubt = Verdict::Inconclusive;
+        check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
+        check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
+        let healthy = fleet(|_| {});
+        let early = run_query(&healthy, &GateRequest { at: time(500), ..request() });
+        assert_eq!((early.verdict, early.is_final), (doubt(Doubt::TooEarly), false));
+        assert_eq!(
+            run_query(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict,
+            doubt(Doubt::NotSeen)
+        );
+        let [logs, spans] = &healthy;
+        let mut cut = 0;
+        for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {
+            let Ok(result) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
+            cut += usize::from(result.effort.cut_short.is_some());
+            assert_eq!(result.verdict, result.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
+        }
+        assert!(cut > 5, "{cut}");
+    }
 }

@@ -183,22 +183,6 @@ fn hour(disk: &FaultyDisk) -> (RecordStore, Snapshot) {
 }
 
 #[test]
-fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
-    let (store, in_memory) = hour(&FaultyDisk::new(1));
-    for state in ["sealed", "merged"] {
-        for query in &FILTERS[..6] {
-            let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &unlimited_guard());
-            let snapshot = store.snapshot(TENANT);
-            let result = run_query(&snapshot);
-            assert_eq!(shown(&result), shown(&run_query(&in_memory)), "{state}: {query}");
-            assert_eq!((result.work.groups_opened, result.work.groups_counted), (0, 160), "{state}: {query}");
-            assert_eq!(result.scanned, 10_240);
-        }
-        assert!(state == "merged" || merge_all(&store) > 0);
-    }
-}
-
-#[test]
 fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_services() {
     let (store, in_memory) = hour(&FaultyDisk::new(1));
     // Two hours make cells of a minute.
@@ -212,35 +196,6 @@ fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_service
     assert_eq!((&*of_shop.pattern, of_shop.before), ("charge <_> failed", 0));
     // Both passes, except for the first piece: its first cell is not whole.
     assert!(found.work.groups_counted >= 2 * 152, "{:?}", found.work);
-}
-
-#[test]
-fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
-    let whole = FaultyDisk::new(1);
-    let sent = Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
-    let (_, in_memory) = stores(&whole, &[sent], 1);
-    let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &unlimited_guard());
-    let (want, file) = (shown(&run_query(&in_memory)), index_files(&whole).remove(0));
-    let mut read_instead = 0;
-    for offset in (0..whole.bytes_of(&file).len() as u64).step_by(97) {
-        let disk = whole.copy();
-        disk.flip(&file, offset, 3);
-        let store = open(&disk);
-        let result = run_query(&store.snapshot(TENANT));
-        assert!(shown(&result) == want || result.cut_short == Some(CutShort::Damaged), "byte {offset}");
-        if result.cut_short.is_none() && result.work.groups_opened > 0 {
-            read_instead += 1;
-            assert_eq!(store.parts().damaged_indexes().len(), 1, "byte {offset}");
-            drop(store);
-            let shared: Arc<dyn Disk> = Arc::new(disk.clone());
-            let check = RecordStore::check(Signal::Logs, &shared, Path::new(DIR)).unwrap().unwrap();
-            assert_eq!(check.damaged.len(), 1, "byte {offset}");
-            RecordStore::rebuild_indexes(Signal::Logs, &shared, Path::new(DIR)).unwrap();
-            let result = run_query(&open(&disk).snapshot(TENANT));
-            assert_eq!((shown(&result), result.work.groups_opened), (want.clone(), 0), "byte {offset}");
-        }
-    }
-    assert!(read_instead > 3, "{read_instead}");
 }
 
 #[test]
@@ -282,4 +237,54 @@ fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
     // Two passes count all records. Unbounded searches for samples would add four thirds of them.
     let searched = found.scanned - 2 * (RECORDS.cast_unsigned() + 40);
     assert!(searched < 250_000, "{searched}");
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
+        let (store, in_memory) = hour(&FaultyDisk::new(1));
+        for state in ["sealed", "merged"] {
+            for query in &FILTERS[..6] {
+                let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &unlimited_guard());
+                let snapshot = store.snapshot(TENANT);
+                let result = run_query(&snapshot);
+                assert_eq!(shown(&result), shown(&run_query(&in_memory)), "{state}: {query}");
+                assert_eq!((result.work.groups_opened, result.work.groups_counted), (0, 160), "{state}: {query}");
+                assert_eq!(result.scanned, 10_240);
+            }
+            assert!(state == "merged" || merge_all(&store) > 0);
+        }
+    }
+
+    #[test]
+    fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
+        let whole = FaultyDisk::new(1);
+        let sent =
+            Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
+        let (_, in_memory) = stores(&whole, &[sent], 1);
+        let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &unlimited_guard());
+        let (want, file) = (shown(&run_query(&in_memory)), index_files(&whole).remove(0));
+        let mut read_instead = 0;
+        for offset in (0..whole.bytes_of(&file).len() as u64).step_by(97) {
+            let disk = whole.copy();
+            disk.flip(&file, offset, 3);
+            let store = open(&disk);
+            let result = run_query(&store.snapshot(TENANT));
+            assert!(shown(&result) == want || result.cut_short == Some(CutShort::Damaged), "byte {offset}");
+            if result.cut_short.is_none() && result.work.groups_opened > 0 {
+                read_instead += 1;
+                assert_eq!(store.parts().damaged_indexes().len(), 1, "byte {offset}");
+                drop(store);
+                let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+                let check = RecordStore::check(Signal::Logs, &shared, Path::new(DIR)).unwrap().unwrap();
+                assert_eq!(check.damaged.len(), 1, "byte {offset}");
+                RecordStore::rebuild_indexes(Signal::Logs, &shared, Path::new(DIR)).unwrap();
+                let result = run_query(&open(&disk).snapshot(TENANT));
+                assert_eq!((shown(&result), result.work.groups_opened), (want.clone(), 0), "byte {offset}");
+            }
+        }
+        assert!(read_instead > 3, "{read_instead}");
+    }
 }

@@ -130,7 +130,7 @@ fn is_near(one: &Item, other: &Item) -> bool {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..testkit::random_cases::costly_cases(500) })]
 
     #[test]
     fn each_step_of_a_range_query_is_an_instant_query(text in queries(), series in series(), late in any::<bool>()) {

@@ -106,7 +106,7 @@ fn typed_keys() -> impl Strategy<Value = Vec<TypedKey>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(128))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn attributes_fit_the_columns_of_any_part(all in proptest::collection::vec(crate::tests::attributes(), 1..40), typed in typed_keys()) {

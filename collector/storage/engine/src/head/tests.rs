@@ -66,7 +66,7 @@ fn tenants_see_only_their_own() {
 #[test]
 fn records_that_come_one_by_one_end_in_few_batches_at_little_cost() {
     let head = Head::new(Arc::new(new_layout()));
-    let records = 20_000u64;
+    let records = if cfg!(debug_assertions) { 5 * BATCH_RECORDS_FULL as u64 } else { 20_000 };
     let mut copied = 0;
     for sequence in 0..records {
         append(&head, TENANT, sequence);
@@ -131,7 +131,8 @@ fn acknowledged_records_are_kept_when_the_budget_is_used_up_and_show_as_uncharge
 fn whoever_takes_snapshots_while_records_come_sees_each_once_and_none_vanish() {
     let head = Head::new(Arc::new(new_layout()));
     let (appended, is_done) = (AtomicU64::new(0), AtomicBool::new(false));
-    let records = 5_000;
+    // Each snapshot is read whole, so the work grows with the square of this.
+    let records = if cfg!(debug_assertions) { 3 * BATCH_RECORDS_FULL as u64 } else { 5_000 };
     std::thread::scope(|scope| {
         for tenant in [TENANT, OTHER] {
             let (head, appended, is_done) = (&head, &appended, &is_done);

@@ -86,7 +86,7 @@ pub(super) fn streams() -> Vec<Arc<model::Stream>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(64))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     #[test]
     fn a_part_gives_back_every_record_of_its_range_once(
@@ -151,37 +151,6 @@ fn what_a_part_says_of_its_row_groups_is_what_they_hold() {
         })
         .collect();
     assert_eq!(said, [(7, 81, 88, 13, 20), (7, 88, 95, 6, 13), (6, 95, 101, 0, 6)]);
-}
-
-#[test]
-fn a_flipped_bit_anywhere_is_found_by_a_check() {
-    let disk = Arc::new(FaultyDisk::new(1));
-    let with_attributes = |sequence| Sample {
-        attributes: vec![attribute("user", text("anna")), attribute("n", Value::Int(5))],
-        ..sample(5, sequence)
-    };
-    let samples: Vec<Sample> = (0..10).map(with_attributes).collect();
-    let files = write_part(&*disk, Path::new(DIR), &layout(), &[Arc::new(batch(&samples))], TimeRange::ALL, &SETTINGS)
-        .unwrap()
-        .unwrap()
-        .files;
-    let (mut found, mut flips) = (0, 0);
-    for (name, facts) in [(RECORDS_FILE, files.records), (INDEX_FILE, files.index)] {
-        let path = Path::new(DIR).join(name);
-        for offset in 0..facts.bytes {
-            // The first bytes of a records file are its magic number, which is never read.
-            if name == RECORDS_FILE && offset < 4 {
-                continue;
-            }
-            disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
-            let part = Part::open(disk.clone(), DIR.into(), layout(), files, cache());
-            flips += 1;
-            found += usize::from(part.verify().is_err());
-            disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
-        }
-    }
-    assert_eq!(found, flips);
-    Part::open(disk, DIR.into(), layout(), files, cache()).verify().unwrap();
 }
 
 #[test]
@@ -295,4 +264,40 @@ fn a_part_has_columns_for_what_its_own_records_have() {
     let keys: Vec<String> = part.typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
     assert_eq!(keys, ["user"]);
     assert_eq!(lines(read_groups(&part).into_iter().flatten()), lines(records[..1].to_vec()));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_flipped_bit_anywhere_is_found_by_a_check() {
+        let disk = Arc::new(FaultyDisk::new(1));
+        let with_attributes = |sequence| Sample {
+            attributes: vec![attribute("user", text("anna")), attribute("n", Value::Int(5))],
+            ..sample(5, sequence)
+        };
+        let samples: Vec<Sample> = (0..10).map(with_attributes).collect();
+        let files =
+            write_part(&*disk, Path::new(DIR), &layout(), &[Arc::new(batch(&samples))], TimeRange::ALL, &SETTINGS)
+                .unwrap()
+                .unwrap()
+                .files;
+        let (mut found, mut flips) = (0, 0);
+        for (name, facts) in [(RECORDS_FILE, files.records), (INDEX_FILE, files.index)] {
+            let path = Path::new(DIR).join(name);
+            for offset in 0..facts.bytes {
+                // The first bytes of a records file are its magic number, which is never read.
+                if name == RECORDS_FILE && offset < 4 {
+                    continue;
+                }
+                disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
+                let part = Part::open(disk.clone(), DIR.into(), layout(), files, cache());
+                flips += 1;
+                found += usize::from(part.verify().is_err());
+                disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
+            }
+        }
+        assert_eq!(found, flips);
+        Part::open(disk, DIR.into(), layout(), files, cache()).verify().unwrap();
+    }
 }

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
-use testkit::random_cases::cases;
 
 const SETTINGS: SeriesSettings = SeriesSettings { zstd_level: 1, group_samples: 40, page_samples: 7 };
 /// By series, time and bits of the value.
@@ -118,7 +117,7 @@ fn everything() -> impl Strategy<Value = Everything> {
 }
 
 proptest! {
-    #![proptest_config(cases(60))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn series_come_back_bit_for_bit_and_any_reader_of_parquet_finds_the_same(all in everything()) {

@@ -77,16 +77,20 @@ fn write_classic(sink: &mut dyn SeriesSink, route: &str, intervals: &[Interval],
     }
 }
 
-#[test]
-fn a_native_histogram_takes_at_most_35_percent_of_its_classic_buckets() {
-    for requests in [15, 150] {
-        let all: Vec<Vec<Interval>> = (0..SERIES).map(|seed| intervals(seed, requests)).collect();
-        // The classic series of one histogram share their bounds.
-        let indexes = all.iter().flatten().flat_map(|(counts, _)| counts.keys()).copied().collect();
-        let classic = bytes_of(&all, |sink, route, intervals| write_classic(sink, route, intervals, &indexes));
-        for hint in [ResetHint::Unknown, ResetHint::Delta] {
-            let native = bytes_of(&all, |sink, route, intervals| write_native(sink, route, intervals, hint));
-            assert!(native / classic <= 0.35, "{requests} requests, {hint:?}: {native} bytes for {classic}");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_native_histogram_takes_at_most_35_percent_of_its_classic_buckets() {
+        for requests in [15, 150] {
+            let all: Vec<Vec<Interval>> = (0..SERIES).map(|seed| intervals(seed, requests)).collect();
+            // The classic series of one histogram share their bounds.
+            let indexes = all.iter().flatten().flat_map(|(counts, _)| counts.keys()).copied().collect();
+            let classic = bytes_of(&all, |sink, route, intervals| write_classic(sink, route, intervals, &indexes));
+            for hint in [ResetHint::Unknown, ResetHint::Delta] {
+                let native = bytes_of(&all, |sink, route, intervals| write_native(sink, route, intervals, hint));
+                assert!(native / classic <= 0.35, "{requests} requests, {hint:?}: {native} bytes for {classic}");
+            }
         }
     }
 }

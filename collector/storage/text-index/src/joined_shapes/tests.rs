@@ -47,6 +47,8 @@ fn messages_that_differ_in_their_first_word_or_in_half_of_their_words_stay_apart
 }
 
 proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
+
     #[test]
     fn each_shape_is_in_one_pattern_whose_texts_it_has_in_any_order(
         shapes in proptest::collection::btree_set("(get |put |of |=|\\(|é|\u{1a}|/a/b |[a-e] ){0,6}", 0..40),

@@ -117,7 +117,7 @@ fn an_empty_needle_is_in_every_text() {
 }
 
 proptest::proptest! {
-    #![proptest_config(testkit::random_cases::cases(1024))]
+    #![proptest_config(testkit::random_cases::costly_cases(1024))]
 
     #[test]
     fn any_term_in_any_text_is_judged_like_the_reference((text, term) in testkit::generate::text_and_term()) {

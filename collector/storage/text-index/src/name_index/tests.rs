@@ -82,7 +82,7 @@ fn an_empty_query_lists_the_wanted_names_and_an_empty_index_none() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     #[test]
     fn any_name_is_found_by_itself(names in prop::collection::vec("\\PC{0,100}", 1..4)) {

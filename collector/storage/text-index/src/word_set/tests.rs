@@ -26,7 +26,7 @@ fn what_was_put_in_is_found_and_little_else_in_few_bits() {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     /// Also keys that are closer together than real hashes: many in one range, and none in others.
     #[test]
@@ -54,25 +54,6 @@ fn a_set_that_would_be_too_large_is_not_made() {
 }
 
 #[test]
-fn each_flipped_bit_is_found_and_any_bytes_are_survived() {
-    let bytes = WordSet::pack(&keys(0..300), 80, usize::MAX).unwrap();
-    for bit in 0..bytes.len() * 8 {
-        let mut damaged = bytes.clone();
-        damaged[bit / 8] ^= 1 << (bit % 8);
-        assert!(WordSet::read(damaged.clone()).is_err(), "bit {bit}");
-        let sum = checksum(&damaged);
-        damaged[12..16].copy_from_slice(&sum.to_le_bytes());
-        if let Ok(set) = WordSet::read(damaged) {
-            // Whatever it answers, it does.
-            assert!(keys(0..300).iter().filter(|key| set.may_hold(**key)).count() <= 300);
-        }
-    }
-    for length in 0..bytes.len() {
-        assert!(WordSet::read(bytes[..length].to_vec()).is_err(), "{length} bytes");
-    }
-}
-
-#[test]
 fn a_later_version_is_named() {
     let mut bytes = WordSet::pack(&[7], 80, usize::MAX).unwrap();
     bytes[8] = 3;
@@ -80,4 +61,27 @@ fn a_later_version_is_named() {
         WordSet::read(bytes).unwrap_err().to_string(),
         "word set has version 3; this program reads only version 2"
     );
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn each_flipped_bit_is_found_and_any_bytes_are_survived() {
+        let bytes = WordSet::pack(&keys(0..300), 80, usize::MAX).unwrap();
+        for bit in 0..bytes.len() * 8 {
+            let mut damaged = bytes.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(WordSet::read(damaged.clone()).is_err(), "bit {bit}");
+            let sum = checksum(&damaged);
+            damaged[12..16].copy_from_slice(&sum.to_le_bytes());
+            if let Ok(set) = WordSet::read(damaged) {
+                // Whatever it answers, it does.
+                assert!(keys(0..300).iter().filter(|key| set.may_hold(**key)).count() <= 300);
+            }
+        }
+        for length in 0..bytes.len() {
+            assert!(WordSet::read(bytes[..length].to_vec()).is_err(), "{length} bytes");
+        }
+    }
 }

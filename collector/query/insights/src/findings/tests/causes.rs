@@ -17,7 +17,7 @@ fn the_slow_queries_of_two_requests_are_two_observations() {
 
 #[test]
 fn traces_in_random_order_give_no_finding() {
-    for seed in 1..=6 {
+    for seed in testkit::random_cases::sampled(1..=6) {
         let mut chance = Chance::new(seed);
         let scene = Scene::of(ENDS, |_| {
             let mut is_one_in = |count: u64| chance.number().is_multiple_of(count);

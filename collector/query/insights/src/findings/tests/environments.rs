@@ -165,32 +165,38 @@ fn sealed(records: &[Record]) -> [Snapshot; 2] {
     })
 }
 
-#[test]
-fn summaries_give_each_environment_the_figures_of_its_own_records() {
-    let of_number = |number: i64| {
-        let own = [
-            request("api", "GET /", 9 + number % 3),
-            query("api", 4, (1, 2)),
-            with(line("api", 1, 9, "served"), "route", "/"),
-        ];
-        own.into_iter().chain(exchange("api", "pay", 2, 4, (3, 2))).map(move |mut record| {
-            record.position.time.0 += NOW.0 - (1 + number) * SECOND;
-            record.trace_id = model::TraceId::new(u128::from(1 + number.unsigned_abs()).to_be_bytes());
-            match number % 3 {
-                0 => of("prod", record),
-                1 => with_resource(ENVIRONMENT_KEYS[1], "staging", failed_if(record.span.is_some(), record)),
-                _ => record,
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn summaries_give_each_environment_the_figures_of_its_own_records() {
+        let of_number = |number: i64| {
+            let own = [
+                request("api", "GET /", 9 + number % 3),
+                query("api", 4, (1, 2)),
+                with(line("api", 1, 9, "served"), "route", "/"),
+            ];
+            own.into_iter().chain(exchange("api", "pay", 2, 4, (3, 2))).map(move |mut record| {
+                record.position.time.0 += NOW.0 - (1 + number) * SECOND;
+                record.trace_id = model::TraceId::new(u128::from(1 + number.unsigned_abs()).to_be_bytes());
+                match number % 3 {
+                    0 => of("prod", record),
+                    1 => with_resource(ENVIRONMENT_KEYS[1], "staging", failed_if(record.span.is_some(), record)),
+                    _ => record,
+                }
+            })
+        };
+        let all: Vec<Record> = (0..3_000).flat_map(of_number).collect();
+        let mixed = sealed(&all);
+        for environment in ["prod", "staging", Environment::NONE].map(named) {
+            let alone =
+                sealed(&all.iter().filter(|record| environment.has(&record.stream)).cloned().collect::<Vec<_>>());
+            let want = figures(&alone[0], &alone[1]);
+            for [logs, spans] in
+                [&mixed, &alone].map(|of| of.each_ref().map(|one| one.in_environment(Some(&environment))))
+            {
+                assert_eq!(figures(&logs, &spans), want, "{environment:?}");
             }
-        })
-    };
-    let all: Vec<Record> = (0..3_000).flat_map(of_number).collect();
-    let mixed = sealed(&all);
-    for environment in ["prod", "staging", Environment::NONE].map(named) {
-        let alone = sealed(&all.iter().filter(|record| environment.has(&record.stream)).cloned().collect::<Vec<_>>());
-        let want = figures(&alone[0], &alone[1]);
-        for [logs, spans] in [&mixed, &alone].map(|of| of.each_ref().map(|one| one.in_environment(Some(&environment))))
-        {
-            assert_eq!(figures(&logs, &spans), want, "{environment:?}");
         }
     }
 }

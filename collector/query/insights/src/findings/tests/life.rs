@@ -53,18 +53,6 @@ fn an_outage_of_130_minutes_is_found_without_a_watcher() {
 }
 
 #[test]
-fn a_modest_rise_does_not_flap() {
-    for seed in 1..=2 {
-        let mut chance = testkit::faulty_disk::Chance::new(seed);
-        let scene = Scene::of(60 * 60, |second| {
-            vec![failed_if(chance.number() % 100 < if second < BEGINS { 8 } else { 22 }, request("api", "GET /", 20))]
-        });
-        let events = watch(&scene, (28 * 60..60 * 60).step_by(50), &mut Vec::new());
-        assert!(matches!(events[..], [(30..=40, "opens")]), "{seed}: {events:?}");
-    }
-}
-
-#[test]
 fn missing_data_is_not_recovery() {
     let scene = api(120, |second| (second < 35 * 60).then_some(second >= BEGINS));
     let mut tracked = Vec::new();
@@ -88,24 +76,6 @@ fn requests_that_fail_early_are_no_recovery_from_a_delay() {
 }
 
 #[test]
-fn a_fault_that_turns_out_to_be_that_of_one_statement_stays_one_incident() {
-    let scene = Scene::of(ENDS, |second| {
-        let took = if second >= BEGINS { 300 } else { 3 };
-        let by_isbn = with(query("library", 2, (0, took)), "db.statement", "SELECT by isbn");
-        let others =
-            (3..8).map(|id| with(query("library", id, (took + i64::from(id) * 3, 3)), "db.statement", "SELECT by id"));
-        others.chain([by_isbn, request("library", "GET /", took + 30)]).collect()
-    });
-    let mut tracked = Vec::new();
-    assert_eq!(watch(&scene, (BEGINS + 20..ENDS).step_by(20), &mut tracked), [(30, "opens")]);
-    let [finding] = &tracked[0].findings[..] else { panic!("{tracked:#?}") };
-    assert!(
-        finding.headline().starts_with("library: calls to mysql for db.statement=SELECT by isbn slow"),
-        "{finding:#?}"
-    );
-}
-
-#[test]
 fn an_error_that_stops_because_its_service_is_gone_has_not_recovered() {
     let scene = Scene::of(60 * 60, |second| {
         let (severity, text) = if second < BEGINS { (9, "saved") } else { (17, "disk full") };
@@ -113,18 +83,6 @@ fn an_error_that_stops_because_its_service_is_gone_has_not_recovered() {
     });
     let events = watch(&scene, (30 * 60..60 * 60).step_by(30), &mut Vec::new());
     assert!(matches!(events[..], [(_, "opens")]), "{events:?}");
-}
-
-#[test]
-fn trouble_that_comes_back_is_the_same_incident_and_then_needs_a_longer_calm() {
-    let scene = api(70, |second| Some([30..33, 45..48].iter().any(|minutes| minutes.contains(&(second / 60)))));
-    let mut tracked = Vec::new();
-    let events = watch(&scene, (29 * 60..44 * 60).step_by(30), &mut tracked);
-    assert!(matches!(events[..], [(31, "opens"), (35..=37, "closes")]), "{events:?}");
-    let id = tracked[0].id.clone();
-    let events = watch(&scene, (44 * 60..58 * 60).step_by(30), &mut tracked);
-    assert!(matches!(events[..], [(45..=46, "opens")]), "{events:?}");
-    assert_eq!(tracked.iter().map(|one| (&one.id, one.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
 }
 
 #[test]
@@ -197,4 +155,53 @@ fn a_stored_incident_that_is_cut_off_is_refused() {
     let bytes = tracked[0].encode();
     assert_eq!(TrackedIncident::decode(&bytes).as_ref(), Some(&tracked[0]));
     assert!((0..bytes.len()).all(|length| TrackedIncident::decode(&bytes[..length]).is_none()));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_modest_rise_does_not_flap() {
+        for seed in 1..=2 {
+            let mut chance = testkit::faulty_disk::Chance::new(seed);
+            let scene = Scene::of(60 * 60, |second| {
+                vec![failed_if(
+                    chance.number() % 100 < if second < BEGINS { 8 } else { 22 },
+                    request("api", "GET /", 20),
+                )]
+            });
+            let events = watch(&scene, (28 * 60..60 * 60).step_by(50), &mut Vec::new());
+            assert!(matches!(events[..], [(30..=40, "opens")]), "{seed}: {events:?}");
+        }
+    }
+
+    #[test]
+    fn trouble_that_comes_back_is_the_same_incident_and_then_needs_a_longer_calm() {
+        let scene = api(70, |second| Some([30..33, 45..48].iter().any(|minutes| minutes.contains(&(second / 60)))));
+        let mut tracked = Vec::new();
+        let events = watch(&scene, (29 * 60..44 * 60).step_by(30), &mut tracked);
+        assert!(matches!(events[..], [(31, "opens"), (35..=37, "closes")]), "{events:?}");
+        let id = tracked[0].id.clone();
+        let events = watch(&scene, (44 * 60..58 * 60).step_by(30), &mut tracked);
+        assert!(matches!(events[..], [(45..=46, "opens")]), "{events:?}");
+        assert_eq!(tracked.iter().map(|one| (&one.id, one.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
+    }
+
+    #[test]
+    fn a_fault_that_turns_out_to_be_that_of_one_statement_stays_one_incident() {
+        let scene = Scene::of(ENDS, |second| {
+            let took = if second >= BEGINS { 300 } else { 3 };
+            let by_isbn = with(query("library", 2, (0, took)), "db.statement", "SELECT by isbn");
+            let others = (3..8)
+                .map(|id| with(query("library", id, (took + i64::from(id) * 3, 3)), "db.statement", "SELECT by id"));
+            others.chain([by_isbn, request("library", "GET /", took + 30)]).collect()
+        });
+        let mut tracked = Vec::new();
+        assert_eq!(watch(&scene, (BEGINS + 20..ENDS).step_by(20), &mut tracked), [(30, "opens")]);
+        let [finding] = &tracked[0].findings[..] else { panic!("{tracked:#?}") };
+        assert!(
+            finding.headline().starts_with("library: calls to mysql for db.statement=SELECT by isbn slow"),
+            "{finding:#?}"
+        );
+    }
 }

@@ -119,44 +119,10 @@ fn longest_step(scene: &Scene) -> String {
 }
 
 #[test]
-fn failures_without_a_status_are_found_at_their_service() {
-    scene("spring-handler", "fault").check("web: 100% errors in http get /orders/{id}");
-    scene("bullmq-throws", "fault").check("worker: 100% errors in process receipts");
-    scene("grpc-raises", "fault").check("stock: 100% errors in /shop.Stock/Get");
-    scene("celery", "fault").check("worker: 100% errors in run/tasks.send_receipt");
-}
-
-#[test]
 fn a_handler_that_raises_to_say_not_found_has_not_failed() {
     let scene = scene("grpc-raises", "not-found");
     assert!(matches(&scene.spans, "service=stock status:error", TimeRange::ALL).is_empty());
     assert_eq!(scene.look().incidents.iter().map(|one| &*one.service).collect::<Vec<_>>(), ["stock"]);
-}
-
-#[test]
-fn a_worker_that_stops_is_found() {
-    without_worker("celery").check("worker: no messages from celery handled; 100 sent to it");
-    without_worker("bullmq-throws").check("worker: no messages from receipts handled; 100 sent to it");
-    without_worker("pika").check("worker: no messages from rabbitmq/orders handled; 100 sent to it");
-}
-
-#[test]
-fn a_worker_that_is_late_is_found_unless_the_delay_was_asked_for() {
-    for seconds in [4, 60] {
-        let scene = with_late_worker("celery", seconds);
-        scene.check("worker: messages in celery wait long for it");
-        assert!(longest_step(&scene).starts_with("waiting"), "{}", longest_step(&scene));
-    }
-    scene("celery", "eta").check_calm();
-}
-
-#[test]
-fn a_failure_is_followed_through_layers_without_a_status() {
-    for fault in ["fault", "down"] {
-        let scene = scene("express-pg", fault);
-        scene.check("web: 100% errors in calls to postgresql/shop");
-        assert_eq!(edges(&scene), ["web > postgresql/shop 600 100"]);
-    }
 }
 
 #[test]
@@ -167,29 +133,67 @@ fn a_grpc_server_that_is_down_is_named_by_who_answered_before() {
 }
 
 #[test]
-fn a_call_with_several_spans_counts_once() {
-    let failing = scene("sqlalchemy", "fault");
-    failing.check("web: 100% errors in calls to postgresql/shop");
-    assert_eq!(edges(&failing), ["web > postgresql/shop 600 100"]);
-    let slow = scene("sqlalchemy", "slow");
-    slow.check("web: calls to postgresql/shop slow (p95 797ms, was 1ms)");
-    assert_eq!(longest_step(&slow), "database postgresql/shop: select shop x1");
-    assert_eq!(edges(&scene("pika", "healthy")), ["rabbitmq/orders > worker 600 0", "web > rabbitmq/orders 600 0"]);
-}
-
-#[test]
 fn a_new_query_that_always_fails_is_found() {
     scene("java-new-query", "fault").check("web: 100% errors in calls to postgresql/shop");
 }
 
-#[test]
-fn the_names_and_the_exceptions_of_the_java_preview_are_understood() {
-    let mut failing = scene("java-preview", "fault");
-    let exception = read("java-preview/fault.logs");
-    failing.logs = repeated(Signal::Logs, |number| (number >= HEALTHY).then(|| exception.clone()));
-    let headlines = failing.headlines().concat();
-    assert_eq!(headlines[0], "web: 100% errors in calls to postgresql/shop");
-    assert!(headlines[1].contains("PSQLException: ERROR: division by zero"), "{headlines:?}");
-    let expected = ["rabbitmq/orders > worker 100 0", "web > postgresql/shop 500 0", "web > rabbitmq/orders 100 0"];
-    assert_eq!(edges(&scene("java-preview", "rabbit")), expected);
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn failures_without_a_status_are_found_at_their_service() {
+        scene("spring-handler", "fault").check("web: 100% errors in http get /orders/{id}");
+        scene("bullmq-throws", "fault").check("worker: 100% errors in process receipts");
+        scene("grpc-raises", "fault").check("stock: 100% errors in /shop.Stock/Get");
+        scene("celery", "fault").check("worker: 100% errors in run/tasks.send_receipt");
+    }
+
+    #[test]
+    fn a_worker_that_stops_is_found() {
+        without_worker("celery").check("worker: no messages from celery handled; 100 sent to it");
+        without_worker("bullmq-throws").check("worker: no messages from receipts handled; 100 sent to it");
+        without_worker("pika").check("worker: no messages from rabbitmq/orders handled; 100 sent to it");
+    }
+
+    #[test]
+    fn a_worker_that_is_late_is_found_unless_the_delay_was_asked_for() {
+        for seconds in [4, 60] {
+            let scene = with_late_worker("celery", seconds);
+            scene.check("worker: messages in celery wait long for it");
+            assert!(longest_step(&scene).starts_with("waiting"), "{}", longest_step(&scene));
+        }
+        scene("celery", "eta").check_calm();
+    }
+
+    #[test]
+    fn a_failure_is_followed_through_layers_without_a_status() {
+        for fault in ["fault", "down"] {
+            let scene = scene("express-pg", fault);
+            scene.check("web: 100% errors in calls to postgresql/shop");
+            assert_eq!(edges(&scene), ["web > postgresql/shop 600 100"]);
+        }
+    }
+
+    #[test]
+    fn a_call_with_several_spans_counts_once() {
+        let failing = scene("sqlalchemy", "fault");
+        failing.check("web: 100% errors in calls to postgresql/shop");
+        assert_eq!(edges(&failing), ["web > postgresql/shop 600 100"]);
+        let slow = scene("sqlalchemy", "slow");
+        slow.check("web: calls to postgresql/shop slow (p95 797ms, was 1ms)");
+        assert_eq!(longest_step(&slow), "database postgresql/shop: select shop x1");
+        assert_eq!(edges(&scene("pika", "healthy")), ["rabbitmq/orders > worker 600 0", "web > rabbitmq/orders 600 0"]);
+    }
+
+    #[test]
+    fn the_names_and_the_exceptions_of_the_java_preview_are_understood() {
+        let mut failing = scene("java-preview", "fault");
+        let exception = read("java-preview/fault.logs");
+        failing.logs = repeated(Signal::Logs, |number| (number >= HEALTHY).then(|| exception.clone()));
+        let headlines = failing.headlines().concat();
+        assert_eq!(headlines[0], "web: 100% errors in calls to postgresql/shop");
+        assert!(headlines[1].contains("PSQLException: ERROR: division by zero"), "{headlines:?}");
+        let expected = ["rabbitmq/orders > worker 100 0", "web > postgresql/shop 500 0", "web > rabbitmq/orders 100 0"];
+        assert_eq!(edges(&scene("java-preview", "rabbit")), expected);
+    }
 }

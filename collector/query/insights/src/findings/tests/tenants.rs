@@ -118,69 +118,8 @@ fn slow_from(minute: i64, tenants: &[&str]) -> impl Fn(&mut Request) {
 }
 
 #[test]
-fn a_small_tenant_that_gets_slow_is_found_at_the_request_that_names_it() {
-    for (seed, minutes) in [(1, 60), (2, 20), (3, 20)] {
-        let spans = fleet(seed, minutes, slow_from(minutes / 2, &["coral"]));
-        let fault = check_first(&spans, "delay:billing:tenant.id=coral");
-        let [during, before, others] = [fault.during, fault.before, fault.only.unwrap().others]
-            .map(|of| of.figures.p50_nanos.unwrap() / MILLISECOND);
-        assert!(during > 2_900 && before < 30 && others < 30, "{during} {before} {others}");
-        assert!((0..2 * MINUTE).contains(&(fault.since.0 - (NOW.0 - minutes / 2 * MINUTE))), "{}", fault.since);
-        assert_eq!(fault.passed_on_by, ["gateway".into()]);
-        let filter = search_lang::parse(&fault.query, Present { signal: Signal::Spans, ..NOW.into() }).unwrap();
-        let range = TimeRange { start: fault.since, end: NOW };
-        let request = SearchRequest { filter, range, limit: 1_000, before: None, after_sequence: None };
-        assert_eq!(search(&spans, &request, &unlimited_guard()).unwrap().records.len() as u64, fault.during.slow);
-    }
-}
-
-#[test]
 fn a_larger_tenant_is_named_instead_of_the_whole_operation() {
     check_first(&fleet(4, 30, slow_from(20, &["hanul"])), "delay:billing:tenant.id=hanul");
-}
-
-#[test]
-fn what_slows_most_of_the_work_is_no_fault_of_a_value() {
-    check_first(&fleet(5, 30, slow_from(20, &["acme", "dune"])), "delay:billing:to:postgresql");
-}
-
-#[test]
-fn two_tenants_are_two_findings_and_one_that_was_always_slow_is_none() {
-    let (always, since) = (slow_from(0, &["ember"]), slow_from(30, &["coral", "fjord"]));
-    let mut found = ids(&faults_of(&fleet(6, 60, |request| [&always, &since].iter().for_each(|slow| slow(request)))));
-    found.retain(|id| id.contains('='));
-    found.sort();
-    assert_eq!(found, ["delay:billing:tenant.id=coral", "delay:billing:tenant.id=fjord"]);
-}
-
-#[test]
-fn one_pod_that_fails_is_found_and_the_status_of_its_results_is_not_blamed() {
-    let scenario =
-        |request: &mut Request| request.fails |= request.at > 20 * MINUTE && request.pod == 7 && request.lot < 60;
-    check_first(&fleet(7, 30, scenario), "failure:billing:k8s.pod.name=1-7");
-}
-
-#[test]
-fn a_slow_canary_is_found_by_its_version_and_has_no_past() {
-    let scenario = |request: &mut Request| {
-        if request.at > 20 * MINUTE && request.lot < 3 {
-            (request.version, request.pod, request.took) = ("2", 0, 2 * SECOND);
-        }
-    };
-    let fault = check_first(&fleet(8, 30, scenario), "delay:billing:to:postgresql:service.version=2");
-    assert_eq!((fault.before.figures.requests, fault.release.map(|release| release.version)), (0, Some("2".into())));
-}
-
-#[test]
-fn an_order_that_keeps_failing_is_not_blamed_on_its_tenant() {
-    for (seed, minutes) in [(9, 60), (10, 20)] {
-        let scenario = |request: &mut Request| {
-            if request.at > minutes / 2 * MINUTE && request.lot < 7 {
-                (request.tenant, request.order, request.fails) = ("hanul", 88_421, true);
-            }
-        };
-        check_first(&fleet(seed, minutes, scenario), "failure:billing");
-    }
 }
 
 /// A release at minute 7. From minute 10 on, half of its instances are away for 25 seconds every 9 minutes, until a minute.
@@ -192,14 +131,6 @@ fn restarts(until: i64) -> impl Fn(&mut Request) {
             && age % (9 * MINUTE) > 3 * MINUTE
             && age % (9 * MINUTE) < 3 * MINUTE + 25 * SECOND
             && request.pod < 5;
-    }
-}
-
-#[test]
-fn bursts_are_one_fault_that_goes_on_between_them_and_names_the_release_before_the_first() {
-    for (seed, minutes, bursts) in [(11, 60, 6), (12, 25, 2)] {
-        let fault = check_first(&fleet(seed, minutes, restarts(60)), "failure:billing:from:gateway");
-        assert_eq!((fault.episodes, fault.release.map(|release| release.version)), (bursts, Some("2".into())));
     }
 }
 
@@ -250,5 +181,78 @@ mod suite_proofs {
             let faults = faults_of(&fleet(seed, 24, scenario));
             assert!(faults.iter().all(|fault| fault.only.is_none()), "seed {seed}: {faults:#?}");
         }
+    }
+
+    #[test]
+    fn a_small_tenant_that_gets_slow_is_found_at_the_request_that_names_it() {
+        for (seed, minutes) in [(1, 60), (2, 20), (3, 20)] {
+            let spans = fleet(seed, minutes, slow_from(minutes / 2, &["coral"]));
+            let fault = check_first(&spans, "delay:billing:tenant.id=coral");
+            let [during, before, others] = [fault.during, fault.before, fault.only.unwrap().others]
+                .map(|of| of.figures.p50_nanos.unwrap() / MILLISECOND);
+            assert!(during > 2_900 && before < 30 && others < 30, "{during} {before} {others}");
+            assert!((0..2 * MINUTE).contains(&(fault.since.0 - (NOW.0 - minutes / 2 * MINUTE))), "{}", fault.since);
+            assert_eq!(fault.passed_on_by, ["gateway".into()]);
+            let filter = search_lang::parse(&fault.query, Present { signal: Signal::Spans, ..NOW.into() }).unwrap();
+            let range = TimeRange { start: fault.since, end: NOW };
+            let request = SearchRequest { filter, range, limit: 1_000, before: None, after_sequence: None };
+            assert_eq!(search(&spans, &request, &unlimited_guard()).unwrap().records.len() as u64, fault.during.slow);
+        }
+    }
+
+    #[test]
+    fn bursts_are_one_fault_that_goes_on_between_them_and_names_the_release_before_the_first() {
+        for (seed, minutes, bursts) in [(11, 60, 6), (12, 25, 2)] {
+            let fault = check_first(&fleet(seed, minutes, restarts(60)), "failure:billing:from:gateway");
+            assert_eq!((fault.episodes, fault.release.map(|release| release.version)), (bursts, Some("2".into())));
+        }
+    }
+
+    #[test]
+    fn an_order_that_keeps_failing_is_not_blamed_on_its_tenant() {
+        for (seed, minutes) in [(9, 60), (10, 20)] {
+            let scenario = |request: &mut Request| {
+                if request.at > minutes / 2 * MINUTE && request.lot < 7 {
+                    (request.tenant, request.order, request.fails) = ("hanul", 88_421, true);
+                }
+            };
+            check_first(&fleet(seed, minutes, scenario), "failure:billing");
+        }
+    }
+
+    #[test]
+    fn one_pod_that_fails_is_found_and_the_status_of_its_results_is_not_blamed() {
+        let scenario =
+            |request: &mut Request| request.fails |= request.at > 20 * MINUTE && request.pod == 7 && request.lot < 60;
+        check_first(&fleet(7, 30, scenario), "failure:billing:k8s.pod.name=1-7");
+    }
+
+    #[test]
+    fn a_slow_canary_is_found_by_its_version_and_has_no_past() {
+        let scenario = |request: &mut Request| {
+            if request.at > 20 * MINUTE && request.lot < 3 {
+                (request.version, request.pod, request.took) = ("2", 0, 2 * SECOND);
+            }
+        };
+        let fault = check_first(&fleet(8, 30, scenario), "delay:billing:to:postgresql:service.version=2");
+        assert_eq!(
+            (fault.before.figures.requests, fault.release.map(|release| release.version)),
+            (0, Some("2".into()))
+        );
+    }
+
+    #[test]
+    fn two_tenants_are_two_findings_and_one_that_was_always_slow_is_none() {
+        let (always, since) = (slow_from(0, &["ember"]), slow_from(30, &["coral", "fjord"]));
+        let mut found =
+            ids(&faults_of(&fleet(6, 60, |request| [&always, &since].iter().for_each(|slow| slow(request)))));
+        found.retain(|id| id.contains('='));
+        found.sort();
+        assert_eq!(found, ["delay:billing:tenant.id=coral", "delay:billing:tenant.id=fjord"]);
+    }
+
+    #[test]
+    fn what_slows_most_of_the_work_is_no_fault_of_a_value() {
+        check_first(&fleet(5, 30, slow_from(20, &["acme", "dune"])), "delay:billing:to:postgresql");
     }
 }

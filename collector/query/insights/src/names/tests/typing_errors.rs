@@ -89,31 +89,36 @@ fn mistyped_korean(name: &str, numbers: &mut Numbers) -> String {
     letters.into_iter().collect()
 }
 
-#[test]
-fn of_200_names_with_one_letter_wrong_190_are_among_the_first_five() {
-    let english = crowd(&AREAS, &THINGS, &ACTIONS, ["_", "-", ".", "/"]);
-    let korean = crowd(&KOREAN_AREAS, &KOREAN_THINGS, &KOREAN_ACTIONS, [" ", "", "-", " "]);
-    let mut names = new_names();
-    names.set_bridge_names(NameKind::Topic, "a", &english);
-    names.set_bridge_names(NameKind::Namespace, "a", &korean);
-    let mut numbers = Numbers(26);
-    let mut missed = Vec::new();
-    for (crowd, mistyped) in
-        [(&english, mistyped_english as fn(&str, &mut Numbers) -> String), (&korean, mistyped_korean)]
-    {
-        // Short names are the hard ones, so each length gets a third of the tries.
-        let by_length = [1 + 12 * 11, 11, 1];
-        for number in 0..100 {
-            let area = numbers.below(24) * by_length[0];
-            let thing = 1 + numbers.below(12) * by_length[1];
-            let name = &crowd[area + [0, thing, thing + 1 + numbers.below(10)][number % 3]];
-            let typed = std::iter::repeat_with(|| mistyped(name, &mut numbers)).find(|typed| typed != name).unwrap();
-            let result = search(&mut names, &[], &NamesRequest { limit: 5, ..request(&typed, &NameKind::ALL) });
-            if !result.names.iter().any(|found| *found.name.text == **name) {
-                missed.push(format!("{typed} for {name}"));
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn of_200_names_with_one_letter_wrong_190_are_among_the_first_five() {
+        let english = crowd(&AREAS, &THINGS, &ACTIONS, ["_", "-", ".", "/"]);
+        let korean = crowd(&KOREAN_AREAS, &KOREAN_THINGS, &KOREAN_ACTIONS, [" ", "", "-", " "]);
+        let mut names = new_names();
+        names.set_bridge_names(NameKind::Topic, "a", &english);
+        names.set_bridge_names(NameKind::Namespace, "a", &korean);
+        let mut numbers = Numbers(26);
+        let mut missed = Vec::new();
+        for (crowd, mistyped) in
+            [(&english, mistyped_english as fn(&str, &mut Numbers) -> String), (&korean, mistyped_korean)]
+        {
+            // Short names are the hard ones, so each length gets a third of the tries.
+            let by_length = [1 + 12 * 11, 11, 1];
+            for number in 0..100 {
+                let area = numbers.below(24) * by_length[0];
+                let thing = 1 + numbers.below(12) * by_length[1];
+                let name = &crowd[area + [0, thing, thing + 1 + numbers.below(10)][number % 3]];
+                let typed =
+                    std::iter::repeat_with(|| mistyped(name, &mut numbers)).find(|typed| typed != name).unwrap();
+                let result = search(&mut names, &[], &NamesRequest { limit: 5, ..request(&typed, &NameKind::ALL) });
+                if !result.names.iter().any(|found| *found.name.text == **name) {
+                    missed.push(format!("{typed} for {name}"));
+                }
             }
         }
+        println!("{} of 200 among {} names; missed: {missed:?}", 200 - missed.len(), english.len() + korean.len());
+        assert!(missed.len() <= 10, "{missed:?}");
     }
-    println!("{} of 200 among {} names; missed: {missed:?}", 200 - missed.len(), english.len() + korean.len());
-    assert!(missed.len() <= 10, "{missed:?}");
 }

@@ -309,25 +309,6 @@ fn a_call_whose_attempts_are_spans_counts_once_with_its_last_outcome() {
 }
 
 #[test]
-fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
-    let (fleet, disk) = (Fleet::of(4, 60), FaultyDisk::new(1));
-    in_parts(&disk, &fleet.spans, 300, 20).seal_all().unwrap();
-    let index = disk.paths().into_iter().find(|path| path.ends_with("index")).unwrap();
-    let mut whole = 0;
-    for offset in (0..disk.bytes_of(&index).len()).step_by(211) {
-        let damaged = disk.copy();
-        damaged.flip(&index, offset as u64, 3);
-        let snapshot = open(&damaged).snapshot(TENANT);
-        // Damage to what the spans themselves need is reported instead.
-        if service_graph(&snapshot, &all_of(TimeRange::ALL), &unlimited_guard()).unwrap().cut_short.is_none() {
-            assert_eq!(counts_of(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
-            whole += 1;
-        }
-    }
-    assert!(whole > 20, "{whole}");
-}
-
-#[test]
 fn names_with_ids_do_not_keep_a_part_from_being_summarized() {
     let spans: Vec<Record> =
         (0..600).map(|number| span("shop", &format!("GET /{number}"), (1, 1, 0), START + number, 5)).collect();
@@ -364,20 +345,6 @@ fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
     assert_eq!(requests(150), ["pay 2"]);
 }
 
-#[test]
-fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
-    let call = of_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
-    let of_host = |number: usize| with(call.clone(), "server.address", &format!("{number:0>300}"));
-    let store = RecordStore::open(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans")).unwrap();
-    for (position, count) in [(1, 10_000), (2, 3)] {
-        store.append(new_spans(position, &(0..count).map(of_host).collect::<Vec<_>>()));
-        store.seal_all().unwrap();
-    }
-    let guard = guard_of(u64::from(u32::MAX), 256 << 20);
-    let graph = service_graph(&store.snapshot(TENANT), &all_of(TimeRange::ALL), &guard).unwrap();
-    assert_eq!((graph.edges.len(), graph.cut_short, graph.work.groups_opened), (10_000, None, 1));
-}
-
 mod suite_proofs {
     use super::*;
 
@@ -398,5 +365,38 @@ mod suite_proofs {
             run_query(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults,
             read.faults
         );
+    }
+
+    #[test]
+    fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
+        let call = of_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
+        let of_host = |number: usize| with(call.clone(), "server.address", &format!("{number:0>300}"));
+        let store = RecordStore::open(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans")).unwrap();
+        for (position, count) in [(1, 10_000), (2, 3)] {
+            store.append(new_spans(position, &(0..count).map(of_host).collect::<Vec<_>>()));
+            store.seal_all().unwrap();
+        }
+        let guard = guard_of(u64::from(u32::MAX), 256 << 20);
+        let graph = service_graph(&store.snapshot(TENANT), &all_of(TimeRange::ALL), &guard).unwrap();
+        assert_eq!((graph.edges.len(), graph.cut_short, graph.work.groups_opened), (10_000, None, 1));
+    }
+
+    #[test]
+    fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
+        let (fleet, disk) = (Fleet::of(4, 60), FaultyDisk::new(1));
+        in_parts(&disk, &fleet.spans, 300, 20).seal_all().unwrap();
+        let index = disk.paths().into_iter().find(|path| path.ends_with("index")).unwrap();
+        let mut whole = 0;
+        for offset in (0..disk.bytes_of(&index).len()).step_by(211) {
+            let damaged = disk.copy();
+            damaged.flip(&index, offset as u64, 3);
+            let snapshot = open(&damaged).snapshot(TENANT);
+            // Damage to what the spans themselves need is reported instead.
+            if service_graph(&snapshot, &all_of(TimeRange::ALL), &unlimited_guard()).unwrap().cut_short.is_none() {
+                assert_eq!(counts_of(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
+                whole += 1;
+            }
+        }
+        assert!(whole > 20, "{whole}");
     }
 }

@@ -123,7 +123,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..testkit::random_cases::cases(400) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..testkit::random_cases::costly_cases(400) })]
 
     #[test]
     fn a_manifest_says_what_a_plain_model_says(steps in proptest::collection::vec(step(), 0..80)) {

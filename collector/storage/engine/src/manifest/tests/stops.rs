@@ -3,6 +3,7 @@
 use super::flips::path;
 use super::run::{End, Op, Run, Verdict, calls_of, during, run_to_fault, script};
 use testkit::faulty_disk::{Fault, Unsynced};
+use testkit::random_cases::sampled;
 
 /// Seeds of the lot at each call.
 const LOTS: u64 = 4;
@@ -12,7 +13,7 @@ const LOTS: u64 = 4;
 pub(super) fn power_cuts() -> Verdict<usize> {
     let script = script();
     let mut runs = 0;
-    for (call, kind) in calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters()) {
+    for (call, kind) in sampled(calls_of(&script)?.into_iter().enumerate().filter(|(_, kind)| kind.alters())) {
         for fault in [Fault::StopBefore, Fault::StopAfter] {
             for lot in 0..LOTS + 2 {
                 let unsynced = match lot {

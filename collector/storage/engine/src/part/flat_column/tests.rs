@@ -198,7 +198,7 @@ fn chunk<'a>(bytes: &'a Bytes, column: &ColumnChunkMetaData) -> &'a [u8] {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(48))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn each_column_is_what_the_library_reads(

@@ -100,12 +100,6 @@ fn follow(rules: RetentionRules, keeps: [i64; 3]) -> Vec<u64> {
 }
 
 #[test]
-fn under_the_default_retention_each_record_leaves_within_the_hour_and_is_rewritten_less_than_twice() {
-    // docs/decisions/0018 quotes these figures.
-    assert_eq!(follow(RetentionRules::uniform(days(30)), [30; 3]), [2_364]);
-}
-
-#[test]
 fn changed_rules_apply_to_what_is_stored_and_deleted_records_stay_deleted() {
     let (disk, times) = (FaultyDisk::new(1), whole_day());
     let store = open(&disk, RetentionRules::uniform(days(30))).unwrap();
@@ -196,5 +190,11 @@ mod suite_proofs {
         let disk = FaultyDisk::new(1);
         fill(&open(&disk, rules()).unwrap(), &Split::TIMES);
         check_every_fault(&Split, disk.call_count());
+    }
+
+    #[test]
+    fn under_the_default_retention_each_record_leaves_within_the_hour_and_is_rewritten_less_than_twice() {
+        // docs/decisions/0018 quotes these figures.
+        assert_eq!(follow(RetentionRules::uniform(days(30)), [30; 3]), [2_364]);
     }
 }

@@ -197,7 +197,7 @@ fn texts() -> impl Strategy<Value = Vec<Option<String>>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(48))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn texts_are_read_back_and_equal_ones_are_found(

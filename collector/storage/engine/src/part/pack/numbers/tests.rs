@@ -15,7 +15,7 @@ fn in_runs(width: u8) -> impl Strategy<Value = Vec<u32>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn places_come_back((width, places) in (0..=31u8).prop_flat_map(|width| (Just(width), in_runs(width)))) {
