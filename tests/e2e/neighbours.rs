@@ -4,7 +4,7 @@
 //! destination and a webhook refuse what they get, both temporarily and permanently.
 //!
 //! `cargo xtask test limits` runs a short form and checks only that every caller is answered, that memory is bounded and that nothing is lost.
-//! `cargo xtask soak neighbours` takes 30 seconds for each attack and holds the figures to their bounds.
+//! With `--long` it takes 30 seconds for each attack and holds the figures to their bounds.
 
 mod attacks;
 mod crowds;

@@ -18,10 +18,6 @@ for package in "$target"/apt/archives/*.deb; do
     dpkg-deb --extract "$package" "$target"
     rm "$package"
 done
-# Debian's Erlang has its folder written into its start script.
-for script in "$target"/usr/lib/erlang/bin/erl "$target"/usr/lib/erlang/erts-*/bin/erl; do
-    if [ -f "$script" ]; then sed -i --follow-symlinks "s|ROOTDIR=/usr/lib/erlang|ROOTDIR=\"$target/usr/lib/erlang\"|" "$script"; fi
-done
 # Debian's Alertmanager has the folder of its templates compiled in. The same path, made relative, works from this folder.
 if [ -f "$target/usr/bin/prometheus-alertmanager" ]; then
     LC_ALL=C sed -i 's|/usr/share/prometheus/alertmanager|usr//share/prometheus/alertmanager|g' "$target/usr/bin/prometheus-alertmanager"

@@ -83,7 +83,7 @@ impl StoreKind {
             assert!(!kinds.is_empty(), "OUTRIGGER_SOAK_STORE is {only:?}; write lying, minio or seaweedfs");
         }
         for program in kinds.iter().filter_map(|kind| kind.program()) {
-            let hint = "install micromamba, and run `cargo xtask soak bucket` or tests/real-input/stores/prepare.sh";
+            let hint = "install micromamba, and run `cargo xtask test bucket network --long` or tests/real-input/stores/prepare.sh";
             assert!(program.is_file(), "{} is not installed; {hint}", program.display());
         }
         kinds

@@ -198,9 +198,9 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "limits",
         summary: "limits on time, memory and stack; one test at a time",
         budget: seconds(360),
-        installation: seconds(60),
+        installation: seconds(10),
         subjects: &["service", "allocator", "receivers", "scheduler", "cache-proxy"],
-        needs: &[LINUX, MICROMAMBA, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
+        needs: &[LINUX, PYTHON, REDIS],
         steps: &[at_once(1, OPTIMISED_UNITS), at_once(1, E2E)],
         ..USUAL
     },
@@ -230,7 +230,7 @@ pub(crate) const SUITES: &[Suite] = &[
             JAVA,
             MAVEN,
             Need::KafkaClient(LIBRDKAFKA),
-            QUEUE_CLIENTS,
+            RABBITMQ,
             KAFKA,
             NATIVE_CLIENTS,
             SHOP,
@@ -252,7 +252,7 @@ pub(crate) const SUITES: &[Suite] = &[
             JAVA,
             MAVEN,
             Need::KafkaClient(LIBRDKAFKA),
-            QUEUE_CLIENTS,
+            RABBITMQ,
             KAFKA,
             REAL_SENDERS,
         ],
@@ -383,7 +383,7 @@ pub(crate) const SUITES: &[Suite] = &[
         budget: seconds(60),
         installation: seconds(100),
         load: Load::HalfCore,
-        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, RABBITMQ, CACHE_CLIENTS, QUEUE_CLIENTS],
+        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, CACHE_CLIENTS, RABBITMQ],
         ..USUAL
     },
     Suite {

@@ -1,7 +1,7 @@
 //! An S3 server in the process of a test, which lies on request.
 //!
 //! It serves the requests of our client: objects, ranges, lists, deletes and uploads in pieces. It tells clients apart by
-//! their access keys, accepts any key, and checks no signature: real stores do that in `cargo xtask soak bucket`.
+//! their access keys, accepts any key, and checks no signature: real stores do that in `cargo xtask test bucket network --long`.
 //!
 //! Start at [`LyingBucket::start`] and [`Lie`].
 

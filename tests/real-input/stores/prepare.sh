@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs MinIO and SeaweedFS of conda-forge into target/real-input/stores, for `cargo xtask soak bucket`. Skips a store that is
+# Installs MinIO and SeaweedFS of conda-forge into target/real-input/stores, for `cargo xtask test bucket network --long`. Skips a store that is
 # installed already, or whose program OUTRIGGER_MINIO or OUTRIGGER_SEAWEEDFS names. Needs micromamba.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)

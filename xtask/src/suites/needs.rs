@@ -43,8 +43,6 @@ pub(super) const POSTGRESQL: Need =
 pub(super) const NGINX: Need = Unpacked("nginx", "nginx -v");
 pub(super) const HAPROXY: Need = Unpacked("haproxy", "haproxy -v");
 pub(super) const ALERTMANAGER: Need = Unpacked("prometheus-alertmanager", "command -v prometheus-alertmanager");
-pub(super) const RABBITMQ: Need =
-    Unpacked("rabbitmq-server", "test -d /usr/lib/rabbitmq/bin || test -d \"$UNPACKED/usr/lib/rabbitmq/bin\"");
 pub(super) const FAKETIME: Need =
     Unpacked("libfaketime", "test -d /usr/lib/*/faketime || test -d \"$UNPACKED\"/usr/lib/*/faketime");
 pub(super) const TINYPROXY: Need = Unpacked("tinyproxy-bin", "command -v tinyproxy");
@@ -66,8 +64,8 @@ pub(super) const REAL_SENDERS: Need =
     Script("tests/real-input/prepare.sh", "Envoy, SDKs for Python and Node, DuckDB, and schema checkers");
 pub(super) const CACHE_CLIENTS: Need =
     Script("tests/real-input/cache/prepare.sh", "Valkey, Redis 8, and clients for Python and Node");
-pub(super) const QUEUE_CLIENTS: Need =
-    Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4, and clients for Python");
+pub(super) const RABBITMQ: Need =
+    Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4");
 pub(super) const CLICKHOUSE: Need = Script("tests/real-input/clickhouse/prepare.sh", "ClickHouse");
 pub(super) const KAFKA: Need = Script("tests/real-input/queue/kafka/prepare.sh", "Kafka");
 pub(super) const NATIVE_CLIENTS: Need = Script(
