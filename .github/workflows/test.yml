@@ -60,8 +60,8 @@ jobs:
     timeout-minutes: ${{ github.event_name == 'schedule' && 350 || 45 }}
     container:
       image: rust:1.95-bookworm
-      # The tests make network namespaces, and cut the power of loop devices.
-      options: --privileged --init --shm-size 2g
+      # The tests make network namespaces, and cut the power of loop devices, which appear in the host's /dev.
+      options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
         with:

@@ -237,3 +237,16 @@ fn a_data_directory_with_a_log_for_each_signal_is_refused_and_left_untouched() {
     let elsewhere = outrigger(dir.path(), &["data", "check", "."]);
     assert_eq!(elsewhere.status.code(), Some(64), "a check of the wrong directory does not pass");
 }
+
+mod suite_proofs {
+    use super::*;
+
+    /// This suite runs the binary of `cargo run --release`, which has no Kafka client.
+    #[test]
+    fn a_build_without_the_kafka_client_says_how_to_get_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let more_yaml = "queue: { backend: { url: \"kafka://127.0.0.1:1\" } }\n".to_string();
+        let plan = ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) };
+        check_refusal(&plan, 78, &["`cargo build --release --features kafka`"]);
+    }
+}

@@ -12,8 +12,8 @@ use std::path::PathBuf;
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
-use crate::ready::Need;
-use crate::suites::{Programs, Step, Suite};
+use crate::ready::{self, Installer, Need};
+use crate::suites::{Form, Programs, Step, Suite};
 use crate::{files, stage};
 
 /// A profile of cargo.
@@ -45,6 +45,23 @@ pub(crate) fn dev_features() -> &'static str {
     if kafka_mark().exists() { "suites,kafka" } else { "suites" }
 }
 
+/// Gives the dev build of this target folder the feature `kafka`, if one of these suites needs it and can run.
+///
+/// The features are part of every suite's fingerprint, so this comes before anything else.
+pub(crate) fn choose_features(suites: &[&Suite], installer: &mut Installer) -> Result<(), Failure> {
+    for suite in suites {
+        for need in suite.needs {
+            if let Need::KafkaClient(needs) = need
+                && ready::missing(&suite.needs_in(Form::Short)).is_none()
+            {
+                installer.install(needs)?;
+                return files::write(&kafka_mark(), "The dev build has the feature `kafka` while this file exists.\n");
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Cargo's arguments that name test programs.
 pub(crate) fn program_arguments(programs: Programs, crates: &BTreeSet<String>) -> Vec<String> {
     let words: &[&str] = match programs {
@@ -65,9 +82,6 @@ pub(crate) fn program_arguments(programs: Programs, crates: &BTreeSet<String>) -
 pub(crate) struct Builds {
     pub(crate) programs: BTreeSet<Programs>,
     has_dev_binary: bool,
-    has_kafka: bool,
-    /// What must be installed before the builds.
-    pub(crate) needs: Vec<Need>,
     has_release_binary: bool,
     /// The crates whose unit tests are part of the release build.
     pub(crate) optimised_crates: BTreeSet<String>,
@@ -78,12 +92,6 @@ impl Builds {
     pub(crate) fn new(suites: &[&Suite], sources: &Sources) -> Builds {
         let mut builds = Builds::default();
         for suite in suites {
-            for need in suite.needs {
-                if let Need::KafkaClient(needs) = need {
-                    builds.has_kafka = true;
-                    builds.needs = needs.to_vec();
-                }
-            }
             builds.has_release_binary |= suite.steps.iter().any(|step| matches!(step, Step::ProductCheck(..)));
             for selection in suite.selections() {
                 builds.has_dev_binary |= selection.binary == Some(Profile::Dev);
@@ -121,12 +129,6 @@ impl Builds {
 
     /// Runs the builds. Fails with the first one that fails.
     pub(crate) fn run(&self) -> Result<(), Failure> {
-        if self.has_kafka {
-            files::write(
-                &kafka_mark(),
-                "The dev build of this folder has the feature `kafka` while this file exists.\n",
-            )?;
-        }
         for arguments in self.commands() {
             stage::run(stage::cargo(&["build", "--locked"]).args(arguments))?;
         }

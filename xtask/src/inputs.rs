@@ -27,7 +27,16 @@ const E2E_ROOTS: [&str; 2] = ["tests/e2e/main.rs", "tests/src/lib.rs"];
 /// The crate of the binary.
 const BINARY_CRATE: &str = "outrigger";
 /// Files that decide how every test is built and run.
-const BUILD_FILES: [&str; 4] = ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", ".config/nextest.toml"];
+const BUILD_FILES: &[&str] = &[
+    "Cargo.toml",
+    "Cargo.lock",
+    ".cargo/config.toml",
+    ".config/nextest.toml",
+    "tests/real-input/debian.sh",
+    "xtask/src/builds.rs",
+    "xtask/src/ready.rs",
+    "xtask/src/runner.rs",
+];
 /// The versions of the tools that xtask installs.
 const TOOL_PINS: &str = "packaging/pins.txt";
 
@@ -50,6 +59,13 @@ impl Inputs {
     /// The distance of a changed file; `None` when the suite does not depend on it.
     pub(crate) fn distance(&self, path: &str) -> Option<Distance> {
         self.0.get(path).copied()
+    }
+
+    /// The distance of a deleted file: that of the closest input in its folder, since a test may list that folder.
+    pub(crate) fn distance_of_deleted(&self, path: &str) -> Option<Distance> {
+        let folder = named_paths::parent(path);
+        let neighbours = self.0.iter().filter(|(other, _)| named_paths::parent(other) == folder);
+        neighbours.map(|(_, distance)| *distance).min()
     }
 
     /// Returns whether the path is new, or closer than before.
@@ -77,6 +93,11 @@ impl Sources {
         let rust_files = tree.rust_files().into_iter().map(|file| (file.path.clone(), file)).collect();
         let paths = tree.files.keys().chain(&tree.others).cloned().collect();
         Sources { tree, members, rust_files, paths }
+    }
+
+    /// Tells whether the repository has this file.
+    pub(crate) fn contains(&self, path: &str) -> bool {
+        self.paths.contains(path)
     }
 
     /// The crates that have unit tests of this suite.
@@ -238,7 +259,11 @@ impl Sources {
         }
         let crate_folder = self.owner(path).map_or("", |member| member.folder.as_str());
         let bases = ["", named_paths::parent(path), crate_folder];
-        let candidates = named_paths::candidates(text, &bases);
+        let candidates = match rust_file {
+            Some(_) => named_paths::candidates(text, &bases),
+            // Scripts have three kinds of quotes.
+            None => named_paths::candidates(&text.replace(['\'', '`'], "\""), &bases),
+        };
         candidates.into_iter().filter(|candidate| self.is_data(candidate)).collect()
     }
 

@@ -1,8 +1,8 @@
 //! Records which suites have passed, by a hash of all that they depend on, so that a run can resume.
 //!
 //! Always true:
-//! - a record stands for a whole suite: a run with a filter leaves none;
-//! - a failure removes the record, so an earlier pass never hides it;
+//! - a record stands for the short form of a whole suite: a run with a filter leaves none, and neither does the long form;
+//! - a failure of either form removes the record, so an earlier pass never hides it;
 //! - a pass is recorded only if its inputs are still those that were built.
 //!
 //! Start at [`Fingerprint::new`].
@@ -15,14 +15,14 @@ use std::time::Duration;
 use crate::failure::Failure;
 use crate::inputs::Sources;
 use crate::ready::Need;
-use crate::suites::{Form, Suite};
+use crate::suites::Suite;
 use crate::{files, stage};
 
 /// Variables that change what tests do, or how they are compiled.
 const VARIABLE_PREFIXES: [&str; 6] =
     ["OUTRIGGER_", "PROPTEST_", "FAILOVER_", "UPDATE_EXPECT", "CARGO_PROFILE_", "RUSTFLAGS"];
 
-/// The state of everything that one form of a suite depends on.
+/// The state of everything that a suite depends on.
 pub(crate) struct Fingerprint {
     /// The file that records the suite's last pass.
     record: PathBuf,
@@ -38,14 +38,15 @@ pub(crate) struct Passes<'a> {
     pub(crate) repository: PathBuf,
     /// The folder of the records.
     pub(crate) folder: PathBuf,
-    /// The compiler's version, and the variables that tests read.
+    /// The compiler's version, the features of the dev build, and the variables that tests read.
     pub(crate) environment: Vec<String>,
 }
 
 impl Passes<'_> {
-    /// For this checkout and this process.
-    pub(crate) fn new(sources: &Sources) -> Result<Passes<'_>, Failure> {
+    /// For this checkout and this process, and a dev build with these features.
+    pub(crate) fn new<'a>(sources: &'a Sources, features: &str) -> Result<Passes<'a>, Failure> {
         let mut environment = vec![files::output(&mut stage::program("rustc", &["--version", "--verbose"]))?];
+        environment.push(features.to_string());
         for (name, value) in std::env::vars_os() {
             let name = name.to_string_lossy();
             if VARIABLE_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
@@ -60,12 +61,13 @@ impl Passes<'_> {
 
 impl Fingerprint {
     /// Hashes the suite's inputs as they are on the disk now.
-    pub(crate) fn new(passes: &Passes<'_>, suite: &Suite, form: Form) -> Fingerprint {
+    pub(crate) fn new(passes: &Passes<'_>, suite: &Suite) -> Fingerprint {
         // The hash may differ between versions of Rust, and the version is part of it.
         let mut hasher = DefaultHasher::new();
         passes.environment.hash(&mut hasher);
         for selection in suite.selections() {
             selection.hash(&mut hasher);
+            selection.filter(suite, &[]).hash(&mut hasher);
         }
         let settings = hasher.finish();
 
@@ -79,12 +81,8 @@ impl Fingerprint {
                 paths.extend(names.iter().map(|name| folder.join(name)));
             }
         }
-        let name = match form {
-            Form::Short => suite.name.to_string(),
-            Form::Long => format!("{}-long", suite.name),
-        };
         let hash = hash_files(settings, &paths);
-        Fingerprint { record: passes.folder.join(name), settings, paths, hash }
+        Fingerprint { record: passes.folder.join(suite.name), settings, paths, hash }
     }
 
     /// The time that the suite took, if it has passed with these inputs.

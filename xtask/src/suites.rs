@@ -60,7 +60,7 @@ pub(crate) enum Load {
 }
 
 /// The short or the long form of random series. Tests read it from the variable `OUTRIGGER_SOAK`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
     Short,
     Long,

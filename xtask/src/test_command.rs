@@ -16,7 +16,7 @@ mod schedule;
 
 use std::time::{Duration, Instant};
 
-use crate::builds::Builds;
+use crate::builds::{self, Builds};
 use crate::failure::Failure;
 use crate::inputs::Sources;
 use crate::passes::{Fingerprint, Passes};
@@ -41,24 +41,31 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
         return Ok(());
     }
     let sources = Sources::new(Tree::read(&crate::repository())?);
-    let passes = Passes::new(&sources)?;
+    let chosen = request.chosen();
+    let affected = change::affected_suites(request, &sources)?;
+    let mut installer = Installer::default();
+    builds::choose_features(&[chosen.as_slice(), &affected].concat(), &mut installer)?;
+    let passes = Passes::new(&sources, builds::dev_features())?;
     let mut report = Report::new(request.form());
     let mut jobs = Vec::new();
-    for suite in request.chosen() {
+    for suite in chosen {
         jobs.extend(admit(suite, request, &passes, &mut report)?);
     }
     let mut candidates = Vec::new();
-    for suite in change::affected_suites(request, &sources)? {
+    for suite in affected {
+        // With a time limit, an affected suite is only a candidate, and one that cannot run is not chosen.
+        if request.time_limit().is_some() && ready::missing(&suite.needs_in(request.form())).is_some() {
+            report.set(suite, Status::LeftForAll);
+            continue;
+        }
         candidates.extend(admit(suite, request, &passes, &mut report)?);
     }
 
-    let mut installer = Installer::default();
     if !request.is_build_only {
         jobs = install(jobs, request.form(), &mut installer, &mut report);
     }
     let suites: Vec<&Suite> = jobs.iter().chain(&candidates).map(|job| job.suite).collect();
     let builds = Builds::new(&suites, &sources);
-    installer.install(&builds.needs)?;
     builds.run()?;
     if request.is_build_only {
         return Ok(());
@@ -80,11 +87,10 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
 /// Fails unless every suite has passed on the present files. A release calls it.
 pub(crate) fn require_every_pass() -> Result<(), Failure> {
     let sources = Sources::new(Tree::read(&crate::repository())?);
-    let passes = Passes::new(&sources)?;
+    let passes = Passes::new(&sources, builds::dev_features())?;
     let mut unproven = Vec::new();
     for suite in SUITES {
-        let forms = [Form::Short, Form::Long];
-        if forms.iter().all(|form| Fingerprint::new(&passes, suite, *form).earlier_pass().is_none()) {
+        if Fingerprint::new(&passes, suite).earlier_pass().is_none() {
             unproven.push(suite.name);
         }
     }
@@ -113,7 +119,7 @@ fn admit(
         report.set(suite, Status::NotRun(missing));
         return Ok(None);
     }
-    let fingerprint = Fingerprint::new(passes, suite, request.form());
+    let fingerprint = Fingerprint::new(passes, suite);
     if !is_named
         && request.resumes()
         && let Some(took) = fingerprint.earlier_pass()
@@ -182,7 +188,7 @@ fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
     let took = begun.elapsed();
     let recorded = if tally.failed > 0 {
         job.fingerprint.forget()
-    } else if request.filter.is_empty() {
+    } else if request.filter.is_empty() && request.form() == Form::Short {
         record_pass(job, took)
     } else {
         Ok(())

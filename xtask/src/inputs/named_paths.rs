@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-const SCRIPT_ENDINGS: [&str; 4] = [".py", ".sh", ".mjs", ".rb"];
+const SCRIPT_ENDINGS: [&str; 5] = [".py", ".sh", ".mjs", ".rb", ".test.ts"];
 
 pub(super) fn is_script(path: &str) -> bool {
     SCRIPT_ENDINGS.iter().any(|ending| path.ends_with(ending))

@@ -21,16 +21,16 @@ impl Checkout {
         files::write(&self.0.join(path), text).unwrap();
     }
 
-    fn fingerprint_with(&self, suite: &str, form: Form, compiler: &str) -> Fingerprint {
+    fn fingerprint_with(&self, suite: &str, compiler: &str) -> Fingerprint {
         let sources = Sources::new(Tree::read(&self.0).unwrap());
         let folder = self.0.join("target/passes");
         let passes =
             Passes { sources: &sources, repository: self.0.clone(), folder, environment: vec![compiler.into()] };
-        Fingerprint::new(&passes, named(suite).unwrap(), form)
+        Fingerprint::new(&passes, named(suite).unwrap())
     }
 
     fn fingerprint(&self, suite: &str) -> Fingerprint {
-        self.fingerprint_with(suite, Form::Short, "rustc 1")
+        self.fingerprint_with(suite, "rustc 1")
     }
 }
 
@@ -48,8 +48,7 @@ fn a_pass_stands_until_something_that_the_suite_depends_on_changes() {
         assert!(checkout.fingerprint(suite).record_pass(TOOK).unwrap());
     }
     assert_eq!(checkout.fingerprint("bucket").earlier_pass(), None);
-    assert_eq!(checkout.fingerprint_with("proxy", Form::Long, "rustc 1").earlier_pass(), None);
-    assert_eq!(checkout.fingerprint_with("proxy", Form::Short, "rustc 2").earlier_pass(), None);
+    assert_eq!(checkout.fingerprint_with("proxy", "rustc 2").earlier_pass(), None);
 
     checkout.write("docs/guide.md", "# Another guide");
     assert_eq!(checkout.fingerprint("proxy").earlier_pass(), Some(TOOK));

@@ -64,8 +64,7 @@ pub(super) const REAL_SENDERS: Need =
     Script("tests/real-input/prepare.sh", "Envoy, SDKs for Python and Node, DuckDB, and schema checkers");
 pub(super) const CACHE_CLIENTS: Need =
     Script("tests/real-input/cache/prepare.sh", "Valkey, Redis 8, and clients for Python and Node");
-pub(super) const RABBITMQ: Need =
-    Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4");
+pub(super) const RABBITMQ: Need = Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4");
 pub(super) const CLICKHOUSE: Need = Script("tests/real-input/clickhouse/prepare.sh", "ClickHouse");
 pub(super) const KAFKA: Need = Script("tests/real-input/queue/kafka/prepare.sh", "Kafka");
 pub(super) const NATIVE_CLIENTS: Need = Script(

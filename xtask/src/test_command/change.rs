@@ -2,7 +2,7 @@
 
 use super::Request;
 use crate::failure::Failure;
-use crate::inputs::Sources;
+use crate::inputs::{Distance, Inputs, Sources};
 use crate::suites::{SUITES, Suite, Tier};
 use crate::{files, stage};
 
@@ -21,7 +21,7 @@ fn rank(changed: &[String], sources: &Sources) -> Vec<&'static Suite> {
     let mut affected = Vec::new();
     for suite in SUITES.iter().filter(|suite| suite.tier != Tier::Nightly) {
         let inputs = sources.inputs(suite);
-        let distances: Vec<_> = changed.iter().filter_map(|path| inputs.distance(path)).collect();
+        let distances: Vec<_> = changed.iter().filter_map(|path| distance(path, &inputs, sources)).collect();
         let Some(closest) = distances.iter().min() else { continue };
         let file_count = distances.iter().filter(|distance| *distance == closest).count();
         affected.push(((*closest, std::cmp::Reverse(file_count), suite.budget), suite));
@@ -30,9 +30,11 @@ fn rank(changed: &[String], sources: &Sources) -> Vec<&'static Suite> {
     affected.into_iter().map(|(_, suite)| suite).collect()
 }
 
+fn distance(path: &str, inputs: &Inputs, sources: &Sources) -> Option<Distance> {
+    if sources.contains(path) { inputs.distance(path) } else { inputs.distance_of_deleted(path) }
+}
+
 /// The files that differ from a commit, and those that git does not track yet.
-///
-/// A deleted file is no input of any suite, but the file that declared or named it has changed too.
 fn changed_files(commit: &str) -> Result<Vec<String>, Failure> {
     let changed =
         files::output(&mut stage::program("git", &["diff", "--name-only", "--no-renames", "-z", commit, "--"]))?;

@@ -18,7 +18,7 @@ pub(super) enum Status {
     PassedEarlier(Duration),
     Failed(Duration),
     NotRun(Missing),
-    /// The change affects it, but it was not chosen because its budget does not fit the time.
+    /// The change affects it, but it was not chosen because its budget does not fit the time, or because it cannot run here.
     LeftForAll,
 }
 

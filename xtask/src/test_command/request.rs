@@ -57,9 +57,9 @@ impl Request {
         if self.is_long || self.named.contains(&NIGHTLY) { Form::Long } else { Form::Short }
     }
 
-    /// Tells whether an earlier pass stands for a suite that is not named.
+    /// Tells whether an earlier pass stands for a suite that is not named. It never does in the long form, which draws new cases.
     pub(super) fn resumes(&self) -> bool {
-        !self.is_again && !self.is_build_only && self.filter.is_empty()
+        !self.is_again && !self.is_build_only && self.filter.is_empty() && self.form() == Form::Short
     }
 
     pub(super) fn time_limit(&self) -> Option<Duration> {

@@ -10,6 +10,7 @@ fn a_change_calls_for_every_suite_that_links_it_and_for_the_closest_first() {
     };
     assert_eq!(position("cache-proxy/resp/src/lib.rs", "redis"), Some(0));
     assert_eq!(position("cache-proxy/resp/src/lib.rs", "promql"), None);
+    assert!(position("dashboards/deleted.json", "prometheus").is_some());
     let seam = "collector/storage/record-store/src/lib.rs";
     assert!(position(seam, "clickhouse").unwrap() < position(seam, "redis").unwrap());
     let by_lock_file = rank(&["Cargo.lock".to_string()], &sources);

@@ -41,6 +41,7 @@ fn a_time_limit_cannot_drop_suites_from_all() {
 #[test]
 fn an_earlier_pass_stands_only_for_a_whole_suite() {
     assert!(parse("--all").unwrap().resumes());
+    assert!(!parse("nightly").unwrap().resumes());
     assert!(!parse("--all --again").unwrap().resumes());
     assert!(!parse("--all -- a_filter").unwrap().resumes());
 }
