@@ -1,6 +1,7 @@
 //! Real ClickHouse servers for a test or a measurement: their own directories, their own ports on loopback, and an end.
 //!
 //! `tests/real-input/clickhouse/prepare.sh` installs them. They have no TLS and no replicated tables.
+//! A server that ends by itself stays down, and a failing test says so.
 //!
 //! Start at [`ClickHouse::start`].
 
@@ -16,6 +17,8 @@ use std::time::{Duration, Instant};
 
 /// The name of the cluster, which exists when there are several servers.
 pub const CLUSTER: &str = "shards";
+/// Runs the library as a server.
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real-input/clickhouse/node.py");
 /// The program runs as long as this query, so a server that is left behind ends after an hour.
 const SERVE: &str = "SYSTEM START LISTEN TCP; SYSTEM START LISTEN HTTP; \
     SELECT sleepEachRow(1) FROM numbers(3600) SETTINGS max_block_size = 1 FORMAT Null";
@@ -35,6 +38,7 @@ pub struct ClickHouseNode {
     pub http: SocketAddr,
     /// Where the other servers connect.
     pub native: SocketAddr,
+    settings: &'static [&'static str],
     running: Option<Child>,
 }
 
@@ -44,10 +48,15 @@ impl ClickHouse {
     /// # Errors
     /// When ClickHouse is not installed, or does not start; with what it printed.
     pub fn start(dir: &Path, count: usize) -> io::Result<ClickHouse> {
+        ClickHouse::start_with(dir, count, &[])
+    }
+
+    /// Like [`ClickHouse::start`], with other defaults for the settings of queries, such as `--max_threads=1`.
+    pub fn start_with(dir: &Path, count: usize, settings: &'static [&'static str]) -> io::Result<ClickHouse> {
         let node = |number: usize| {
             let dir = dir.join(format!("clickhouse-{number}"));
             fs::create_dir_all(&dir)?;
-            Ok(ClickHouseNode { dir, http: reserve_address()?, native: reserve_address()?, running: None })
+            Ok(ClickHouseNode { dir, http: reserve_address()?, native: reserve_address()?, settings, running: None })
         };
         let mut nodes = (0..count).map(node).collect::<io::Result<Vec<_>>>()?;
         let shard = |node: &ClickHouseNode| {
@@ -65,7 +74,10 @@ impl ClickHouse {
         };
         for node in &mut nodes {
             fs::write(node.dir.join("config.xml"), format!("<clickhouse>{cluster}</clickhouse>"))?;
-            node.run()?;
+            node.running = Some(node.spawn()?);
+        }
+        for node in &mut nodes {
+            node.wait_until_up()?;
         }
         Ok(ClickHouse { nodes })
     }
@@ -79,8 +91,7 @@ impl ClickHouseNode {
 
     /// The id of its process, while it runs.
     pub fn id(&self) -> Option<u32> {
-        let script = self.running.as_ref()?.id();
-        fs::read_to_string(format!("/proc/{script}/task/{script}/children")).ok()?.trim().parse().ok()
+        self.running.as_ref().map(Child::id)
     }
 
     /// Runs a statement, and returns its result as tab-separated text.
@@ -90,25 +101,21 @@ impl ClickHouseNode {
         if response.status == 200 { Ok(text) } else { Err(io::Error::other(format!("{sql}\n{text}"))) }
     }
 
-    /// Starts it unless it is running, and waits until it answers.
+    /// Starts it again after [`ClickHouseNode::kill`], and waits until it answers.
     pub fn run(&mut self) -> io::Result<()> {
+        self.running = Some(self.spawn()?);
+        self.wait_until_up()
+    }
+
+    fn wait_until_up(&mut self) -> io::Result<()> {
         let begun = Instant::now();
-        loop {
-            // It ends at once while its predecessor still has the ports.
-            if self.running.as_mut().map_or(Ok(true), |running| running.try_wait().map(|ended| ended.is_some()))? {
-                self.running = Some(self.spawn()?);
-            }
-            if get(self.http, "/ping", DEADLINE).is_ok_and(|response| response.status == 200) {
-                return Ok(());
-            }
-            if begun.elapsed() > DEADLINE {
-                return Err(io::Error::other(format!(
-                    "ClickHouse does not start:\n{}",
-                    fs::read_to_string(self.dir.join("printed"))?
-                )));
+        while !get(self.http, "/ping", DEADLINE).is_ok_and(|response| response.status == 200) {
+            if self.has_ended() || begun.elapsed() > DEADLINE {
+                return Err(io::Error::other(format!("ClickHouse does not start:\n{}", self.printed())));
             }
             thread::sleep(Duration::from_millis(50));
         }
+        Ok(())
     }
 
     /// Restarts it with further elements in its configuration, which is the file `config.xml` in its working directory.
@@ -124,30 +131,39 @@ impl ClickHouseNode {
         let Some(mut running) = self.running.take() else { return };
         basics::ignore_error(running.kill(), "it has ended already");
         basics::ignore_error(running.wait(), "it has been waited for already");
-        // The server is a child of that process, and ends a moment later.
-        let begun = Instant::now();
-        while std::net::TcpStream::connect(self.http).is_ok() && begun.elapsed() < DEADLINE {
-            thread::sleep(Duration::from_millis(5));
-        }
+    }
+
+    /// Whether it has ended without being killed.
+    fn has_ended(&mut self) -> bool {
+        self.running.as_mut().is_some_and(|running| !matches!(running.try_wait(), Ok(None)))
+    }
+
+    fn printed(&self) -> String {
+        fs::read_to_string(self.dir.join("printed")).unwrap_or_default()
     }
 
     fn spawn(&self) -> io::Result<Child> {
-        let script = crate::real_input_dir().join("clickhouse/node.py");
-        if !script.is_file() {
-            let missing = format!("no ClickHouse at {}; run `cargo xtask test clickhouse`", script.display());
+        let library = crate::real_input_dir().join("clickhouse/libchdb.so");
+        if !library.is_file() {
+            let missing = format!("no ClickHouse at {}; run `cargo xtask test clickhouse`", library.display());
             return Err(io::Error::new(io::ErrorKind::NotFound, missing));
         }
         let log = File::options().create(true).append(true).open(self.dir.join("printed"))?;
         let mut command = Command::new("python3");
-        command.arg(script).args(["--config-file", "config.xml", "--path"]).arg(self.dir.join("data"));
+        command.arg(SCRIPT).arg(library);
+        command.args(["--config-file", "config.xml", "--path"]).arg(self.dir.join("data"));
         command.args(["--listen_host", &self.http.ip().to_string(), "--query", SERVE]);
         command.args(["--tcp_port", &self.native.port().to_string(), "--http_port", &self.http.port().to_string()]);
+        command.args(self.settings);
         command.current_dir(&self.dir).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).spawn()
     }
 }
 
 impl Drop for ClickHouseNode {
     fn drop(&mut self) {
+        if thread::panicking() && self.has_ended() {
+            eprintln!("ClickHouse at {} has ended by itself:\n{}", self.http, self.printed());
+        }
         self.kill();
     }
 }

@@ -19,4 +19,3 @@ if [ "$(cat prepared 2>/dev/null || true)" != "$wanted" ]; then
     rm "$archive"
     printf '%s\n' "$wanted" > prepared
 fi
-cp "$here/node.py" .
