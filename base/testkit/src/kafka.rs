@@ -19,7 +19,13 @@ const CLUSTER_ID: &str = "b3V0cmlnZ2VyLXRlc3RzIQ";
 /// Longest wait until a node answers.
 const START_DEADLINE: Duration = Duration::from_secs(160);
 /// Options of Java that make a broker small and quick to start, at the cost of its speed.
-const SMALL: [&str; 3] = ["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+const SMALL: [&str; 5] = [
+    "-Xmx384m",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UseSerialGC",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",
+];
 /// A request for the versions of the API, which a broker answers before any sign-in.
 const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 255, 255];
 

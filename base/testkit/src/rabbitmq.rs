@@ -1,7 +1,6 @@
 //! A real RabbitMQ for a test or a measurement: its own directory, its own ports on loopback, and an end.
 //!
-//! Version 4 where `tests/real-input/queue/prepare.sh` could install it, else the one of Debian. Tests that start a broker must run
-//! one at a time: several that start together keep each other from answering in time.
+//! Version 4 where `tests/real-input/queue/prepare.sh` could install it, else the one of Debian.
 //!
 //! Start at [`RabbitMq::start`].
 
@@ -145,6 +144,8 @@ impl RabbitMq {
             .env("RABBITMQ_LOG_BASE", path("log"))
             .env("RABBITMQ_ENABLED_PLUGINS_FILE", path("plugins"))
             .env("RABBITMQ_PID_FILE", path("pid"))
+            // By default, each broker of the machine binds its first scheduler to the same core.
+            .env("RABBITMQ_SCHEDULER_BIND_TYPE", "u")
             .env("RABBITMQ_CONF_ENV_FILE", "/dev/null")
             .stdin(Stdio::null());
         command
