@@ -1,7 +1,8 @@
 //! Replicas behind Envoy, on three nodes of each broker, go through random faults under load.
 //!
 //! Afterwards every confirmed message is processed or is a dead letter, no message was processed before the one before it with
-//! its key, and the subscription is empty. `FAILOVER_SEED` chooses other faults.
+//! its key, and the subscription is empty. Each kind of fault happens once, and five times in a soak. `FAILOVER_SEED` chooses
+//! another order.
 
 use super::deployment::{Backend, Client, Cluster, Replica};
 use parking_lot::Mutex;
@@ -15,10 +16,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::{eventually, reserve_address};
-use tests::environment::real_input_dir;
+use tests::environment::{is_soak, real_input_dir, rounds};
 use tests::real_input::ExternalProcess;
 
-const FAULT_COUNT: usize = 40;
+/// The load goes on until it has this many confirmed messages for each fault.
+const MESSAGES_PER_FAULT: usize = 50;
 const PUBLISHER_COUNT: usize = 3;
 const CONSUMER_COUNT: usize = 3;
 const KEYS_PER_PUBLISHER: usize = 8;
@@ -26,12 +28,12 @@ const KEYS_PER_PUBLISHER: usize = 8;
 const SLOT_COUNT: usize = 5;
 
 #[test]
-fn forty_faults_on_rabbitmq_lose_reorder_and_strand_nothing() {
+fn faults_on_rabbitmq_lose_reorder_and_strand_nothing() {
     check(Cluster::start(Backend::RabbitMq, 3));
 }
 
 #[test]
-fn forty_faults_on_kafka_lose_reorder_and_strand_nothing() {
+fn faults_on_kafka_lose_reorder_and_strand_nothing() {
     check(Cluster::start(Backend::Kafka, 3));
 }
 
@@ -91,7 +93,8 @@ fn check(cluster: Cluster) {
             Vec::from_iter((0..PUBLISHER_COUNT).map(|index| scope.spawn(move || publish(client, load, index))));
         (0..CONSUMER_COUNT).for_each(|_| drop(scope.spawn(move || consume(client, load))));
         let begun = Instant::now();
-        for fault in fleet.plan() {
+        let plan = fleet.plan();
+        for &fault in &plan {
             let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
             println!("{:4} s: {confirmed} confirmed, {processed} processed; {fault:?}", begun.elapsed().as_secs());
             fleet.inject(fault, load);
@@ -102,6 +105,8 @@ fn check(cluster: Cluster) {
             }
             thread::sleep(Duration::from_millis(fleet.random.u64(0..1_000)));
         }
+        eventually("the consumers have died", || load.deaths.load(Ordering::Relaxed) == 0);
+        eventually("enough messages are confirmed", || load.confirmed.lock().len() > MESSAGES_PER_FAULT * plan.len());
         load.is_publishing_over.store(true, Ordering::Relaxed);
         publishers.into_iter().for_each(|publisher| publisher.join().unwrap());
         let dead = eventually("every confirmed message is processed or dead", || account(client, load));
@@ -112,7 +117,7 @@ fn check(cluster: Cluster) {
         check_order(&load.processed.lock(), &dead);
         let (confirmed, processed) = (load.confirmed.lock().len(), load.processed.lock().len());
         println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
-        assert!(confirmed > 2_000 && dead.len() < confirmed / 20, "too little was processed to prove anything");
+        assert!(dead.len() < confirmed / 20, "too little was processed to prove anything");
     });
 }
 
@@ -122,7 +127,7 @@ impl Fleet {
         use Fault::*;
         let kinds =
             [KillReplica, StopReplica, HangReplica, ScaleUp, ScaleDown, KillConsumer, KillBrokerNode, CutConnections];
-        let mut plan = Vec::from_iter(kinds.into_iter().cycle().take(FAULT_COUNT));
+        let mut plan = kinds.repeat(rounds(1, 5));
         self.random.shuffle(&mut plan);
         plan
     }
@@ -132,14 +137,17 @@ impl Fleet {
         *replica = Some(Replica::start_at(*address, json!({ "queue": { "backend": self.cluster.config() } })));
     }
 
-    /// A running replica: mostly the subscription's owner, whose end matters most.
+    /// A running replica: the subscription's owner, whose end matters most. In a soak it is sometimes another one.
     fn victim(&mut self) -> usize {
         let series = r#"outrigger_queue_depth_messages{tenant="default",topic="orders",subscription="billing"}"#;
         let running = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_some()));
         let owner =
             running.iter().find(|slot| self.slots[**slot].1.as_ref().is_some_and(|one| one.metric(series).is_some()));
-        let (any, prefers_owner) = (running[self.random.usize(..running.len())], self.random.u8(..4) > 0);
-        owner.copied().filter(|_| prefers_owner).unwrap_or(any)
+        let any = running[self.random.usize(..running.len())];
+        if is_soak() && self.random.u8(..4) == 0 {
+            return any;
+        }
+        owner.copied().unwrap_or(any)
     }
 
     fn inject(&mut self, fault: Fault, load: &Load) {
@@ -159,7 +167,9 @@ impl Fleet {
             Fault::HangReplica => {
                 let process = &self.slots[victim].1.as_ref().unwrap().process;
                 process.signal(Signal::STOP);
-                thread::sleep(Duration::from_millis(self.random.u64(1_000..10_000)));
+                // The others replace a replica after 6 s. A soak also has shorter hangs.
+                let shortest_ms = if is_soak() { 1_000 } else { 8_000 };
+                thread::sleep(Duration::from_millis(self.random.u64(shortest_ms..10_000)));
                 process.signal(Signal::CONT);
             }
             Fault::KillConsumer => drop(load.deaths.fetch_add(1, Ordering::Relaxed)),
