@@ -24,6 +24,16 @@ use testkit::DEADLINE;
 use testkit::clickhouse::{CLUSTER, ClickHouse, ClickHouseNode};
 use testkit::http_client::get;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use tests::environment::is_soak;
+
+/// On small tables, compiling a query and spreading it over threads cost more than they save.
+const FRUGAL: [&str; 5] = [
+    "--compile_expressions=0",
+    "--compile_aggregate_expressions=0",
+    "--compile_sort_description=0",
+    "--log_processors_profiles=0",
+    "--max_threads=1",
+];
 
 /// ClickHouse, and the directories of its collectors.
 struct Fleet {
@@ -34,7 +44,7 @@ struct Fleet {
 impl Fleet {
     fn of_one_server() -> Fleet {
         let dir = tempfile::tempdir().unwrap();
-        Fleet { clickhouse: ClickHouse::start(dir.path(), 1).unwrap(), dir }
+        Fleet { clickhouse: start_servers(dir.path(), 1), dir }
     }
 
     fn of_three_shards() -> Fleet {
@@ -53,11 +63,6 @@ impl Fleet {
     fn start(&self, name: &str) -> OutriggerProcess {
         start_ready(&self.plan(name))
     }
-
-    /// Starts the servers that are not running.
-    fn revive(&mut self) {
-        self.clickhouse.nodes.iter_mut().for_each(|node| node.run().unwrap());
-    }
 }
 
 /// What the other collectors call this one.
@@ -68,9 +73,15 @@ fn name_of(process: &OutriggerProcess) -> String {
     })
 }
 
+/// Starts servers that use as little CPU time as possible. A soak runs them with their own defaults.
+fn start_servers(dir: &Path, count: usize) -> ClickHouse {
+    let settings: &[&str] = if is_soak() { &[] } else { &FRUGAL };
+    ClickHouse::start_with(dir, count, settings).unwrap()
+}
+
 /// Starts three shards, and gives them the tables that the command prints.
 fn three_shards(dir: &Path) -> ClickHouse {
-    let cluster = ClickHouse::start(dir, 3).unwrap();
+    let cluster = start_servers(dir, 3);
     cluster.nodes.iter().for_each(|node| create_tables(node, CLUSTER));
     cluster
 }

@@ -108,7 +108,7 @@ fn promql_covers_both_collectors_and_keeps_tenants_apart() {
 
 #[test]
 fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
-    let mut fleet = Fleet::of_three_shards();
+    let fleet = Fleet::of_three_shards();
     let wire = Wire::to(fleet.clickhouse.nodes[1].http).unwrap();
     let (a, b) = (fleet.start("a"), start_ready(&plan_of(fleet.dir.path(), "b", wire.address)));
     let [seen, unseen] = ["seen", "hidden"].map(|body| logs_at([(now_ns(), body)]));
@@ -116,12 +116,11 @@ fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
     finds(&b, "seen", 1);
     send_json(&b, "/v1/logs", &seen);
     // Here the first copy is the later one in ClickHouse.
-    wire.cut();
+    wire.silence();
     send_json(&b, "/v1/logs", &unseen);
     send_json(&a, "/v1/logs", &unseen);
     eventually(&a, "stored its copy", || count(&a, "hidden") == 1);
     wire.restore();
-    fleet.revive();
     [&a, &b].into_iter().for_each(|process| send_logs(process, &["last"]));
     for process in [&a, &b] {
         finds(process, "last", 2);

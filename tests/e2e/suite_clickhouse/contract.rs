@@ -1,7 +1,7 @@
 //! Searches over three shards find exactly what the naive reference finds, in its order.
 
 use super::examples::search_examples;
-use super::fixture::{NOW, TENANT, exact, new_logs, record, record_with, request_of, unlimited_guard};
+use super::fixture::{NOW, Standing, TENANT, exact, new_logs, record, record_with, request_of, unlimited_guard};
 use super::three_shards;
 use basics::{MemoryBudget, TenantId, TenantName, Timestamp};
 use clickhouse_store::{ClickHouseStore, Client, ClientSettings, Insert, KnownStreams, Run};
@@ -13,11 +13,12 @@ use proptest::test_runner::TestRunner;
 use record_store::{RecordStore, RetentionRule, RetentionRules, Snapshot};
 use service::SystemClock;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::clickhouse::ClickHouse;
 use testkit::{generate, naive, random_cases};
+use tests::environment::rounds;
 use tokio::runtime::Runtime;
 
 /// The generated records are of 1970.
@@ -27,6 +28,11 @@ pub(super) fn client_of(cluster: &ClickHouse) -> Client {
     let (url, database, user) = (cluster.nodes[0].url(), "outrigger".to_owned(), "default".to_owned());
     Client::new(ClientSettings { url, database, user, password_file: None, ca_file: None, query_memory_bytes: 1 << 30 })
         .unwrap()
+}
+
+/// A store whose clock stands still. Otherwise a slow refresh would mark the next results as incomplete. Needs a runtime.
+pub(super) fn store_of(client: &Client) -> ClickHouseStore {
+    ClickHouseStore::new(client.clone(), Arc::new(Standing))
 }
 
 /// Three shards with a writer and a reader.
@@ -79,7 +85,7 @@ impl Shards {
     fn snapshot(&self) -> Snapshot {
         let id_of = |name: &TenantName| Some(if name.as_str() == "shop" { TENANT } else { TenantId(99) });
         let external = self.runtime.block_on(async {
-            let store = ClickHouseStore::new(self.client.clone(), Arc::new(SystemClock::new()));
+            let store = store_of(&self.client);
             store.refresh(&id_of).await.map(|()| store)
         });
         let store = RecordStore::new(Signal::Logs);
@@ -194,7 +200,8 @@ fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
 
 #[test]
 fn random_filters_find_what_the_reference_finds() {
-    let (mut shards, config) = (Shards::start(), random_cases::cases(1_000));
+    let mut shards = Shards::start();
+    let config = random_cases::cases(u32::try_from(rounds(150, 1_000)).unwrap());
     let (cases, mut runner) = (config.cases, TestRunner::new(config));
     for (tenant, collector) in [("shop", 1), ("other", 1), ("shop", 2), ("shop", 3), ("shop", 1)] {
         shards.store(tenant, collector, vec(generate::log_record(), 75).new_tree(&mut runner).unwrap().current());
@@ -209,47 +216,73 @@ fn random_filters_find_what_the_reference_finds() {
     assert!(narrowed > cases / 20, "only {narrowed} filters had matches and left records in ClickHouse");
 }
 
+/// A log record of a shop. Its fields repeat with different periods.
+fn order(number: i64) -> Record {
+    let outcome = ["paid", "refused", "결제 실패"][usize::try_from(number % 3).unwrap()];
+    let mut record = record(&format!("order {number} {outcome}"));
+    record.position.time = Timestamp(NOW.0 + number / 7);
+    record.severity = model::Severity(if number % 50 == 0 { 17 } else { 9 });
+    record.trace_id = model::TraceId::new(i128::from(number / 4).to_be_bytes());
+    record.attributes = vec![
+        ("code".into(), Value::Int(200 + number % 301)),
+        ("user".into(), Value::Str(format!("u{}", number % 97).into())),
+    ];
+    Arc::make_mut(&mut record.stream).resource =
+        vec![("service.name".into(), Value::Str(format!("s{}", number % 10).into()))];
+    record
+}
+
+/// Stores 6,000 orders, spread over three collectors.
+fn store_orders(shards: &mut Shards) {
+    for collector in 0..3 {
+        shards.store("shop", collector, (i64::from(collector)..6_000).step_by(3).map(order).collect());
+    }
+}
+
+/// Filters on the orders whose matches ClickHouse counts.
+const COUNTED_IN_SQL: [&str; 8] = [
+    "refused",
+    "level:error",
+    "service=s3",
+    "NOT service=s3",
+    "code>=499",
+    "user=u5",
+    "NOT user=u5",
+    "trace_id=0000000000000000000000000000004d",
+];
+/// Filters whose matches are fetched to be counted.
+const COUNTED_HERE: [&str; 3] = ["4711", "결제", "*efus*"];
+
+/// The number of rows that the count of each query fetches. The first query also fetches the streams.
+fn rows_fetched_for_counts(shards: &Shards) -> BTreeMap<&'static str, u64> {
+    let snapshot = shards.snapshot();
+    let mut rows = BTreeMap::new();
+    for query in COUNTED_IN_SQL {
+        let filter = search_lang::parse(query, NOW).unwrap();
+        rows.insert(query, shards.check_counts(&snapshot, &filter));
+    }
+    rows
+}
+
+#[test]
+fn a_count_fetches_no_more_rows_when_the_records_double() {
+    let mut shards = Shards::start();
+    store_orders(&mut shards);
+    let before = rows_fetched_for_counts(&shards);
+    store_orders(&mut shards);
+    // A row is a stream, or a group of records that agree in the fields of the query. Copies add neither.
+    assert_eq!(rows_fetched_for_counts(&shards), before);
+}
+
 #[test]
 fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     let mut shards = Shards::start();
-    let of_number = |number: i64| {
-        let mut record = record(&format!(
-            "order {number} {}",
-            ["paid", "refused", "결제 실패"][usize::try_from(number % 3).unwrap()]
-        ));
-        record.position.time = Timestamp(NOW.0 + number / 7);
-        record.severity = model::Severity(if number % 50 == 0 { 17 } else { 9 });
-        record.trace_id = model::TraceId::new(i128::from(number / 4).to_be_bytes());
-        record.attributes = vec![
-            ("code".into(), Value::Int(200 + number % 301)),
-            ("user".into(), Value::Str(format!("u{}", number % 97).into())),
-        ];
-        Arc::make_mut(&mut record.stream).resource =
-            vec![("service.name".into(), Value::Str(format!("s{}", number % 10).into()))];
-        record
-    };
-    (0..3).for_each(|collector| {
-        shards.store("shop", collector, (i64::from(collector)..6_000).step_by(3).map(of_number).collect())
-    });
+    store_orders(&mut shards);
     let snapshot = shards.snapshot();
-    let trace = format!("trace_id={:032x}", 77);
-    for query in [
-        "refused",
-        "4711",
-        "결제",
-        "*efus*",
-        "level:error",
-        "service=s3",
-        "NOT service=s3",
-        "code>=499",
-        "user=u5",
-        "NOT user=u5",
-        &trace,
-    ] {
+    for query in COUNTED_IN_SQL.into_iter().chain(COUNTED_HERE) {
         let filter = search_lang::parse(query, NOW).unwrap();
         let (matched, fetched) = shards.check(&snapshot, &filter);
-        let counted = shards.check_counts(&snapshot, &filter);
-        assert!(counted < 250 || ["결제", "*efus*"].contains(&query), "{query} is counted from {counted} rows");
+        shards.check_counts(&snapshot, &filter);
         assert!(
             matched > 0 && fetched == matched as u64,
             "{query} has {matched} matches, and fetched {fetched} records"
@@ -267,12 +300,14 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     }
     assert!(paged.iter().eq(shards.records.iter().map(|record| &record.position)));
 
+    // Without one shard, a search has exactly the records of the other two, and says that it is incomplete.
+    let lost = shards.cluster.nodes[2].sql("SELECT sequence FROM outrigger.logs_local").unwrap();
+    let lost: BTreeSet<u64> = lost.lines().map(|line| line.parse().unwrap()).collect();
+    assert!((1_500..2_500).contains(&lost.len()), "the shard has {} of 6,000 records", lost.len());
     shards.cluster.nodes[2].kill();
-    // On a busy machine, a second shard may be too slow now and then.
-    testkit::eventually("the records of two shards are found", || {
-        shards.cluster.nodes[..2].iter_mut().for_each(|node| node.run().unwrap());
-        let partial = search(&shards.snapshot(), &request_of(Filter::All), &unlimited_guard()).unwrap();
-        assert_eq!(partial.cut_short, Some(CutShort::Unreachable));
-        (3_000..5_000).contains(&partial.records.len()).then_some(()).ok_or(partial.records.len())
-    });
+    let partial = search(&shards.snapshot(), &request_of(Filter::All), &unlimited_guard()).unwrap();
+    assert_eq!(partial.cut_short, Some(CutShort::Unreachable));
+    paged.retain(|position| !lost.contains(&position.sequence));
+    assert_eq!(partial.records.len(), paged.len());
+    assert!(partial.records.iter().map(|record| record.position).eq(paged));
 }

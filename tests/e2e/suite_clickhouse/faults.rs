@@ -1,25 +1,114 @@
 //! Collectors and shards are killed and cut off under load.
 
-use super::{Fleet, name_of, plan_of, three_shards};
+use super::{Fleet, name_of, plan_of, start_servers, three_shards};
 use crate::calls::missing;
 use crate::endings::{start_ready, stopped_cleanly};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
-use std::thread::sleep;
 use std::time::{Duration, Instant};
-use testkit::api_client::search_all;
+use testkit::api_client::{Found, search_all};
 use testkit::clickhouse::ClickHouse;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::ProcessPlan;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::wire::Wire;
 use testkit::{DEADLINE, eventually, reserve_address};
+use tests::environment::rounds;
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders, SentRequest, start_time};
 
-const FAULTS: usize = 40;
 /// A record that was acknowledged this long ago is in a result, or the result says that it is incomplete.
 const OVERDUE: Duration = Duration::from_secs(13);
+/// The senders need about a second for this many requests. In that time each writer attempts an insert.
+const REQUESTS_PER_INSERT: usize = 30;
+
+#[derive(Debug, Clone, Copy)]
+enum Fault {
+    KillCollector,
+    KillShard,
+    CutOffCollector,
+    RefuseInserts,
+}
+
+/// Two collectors on three shards, and the history of their senders.
+struct Deployment {
+    collectors: Vec<OutriggerProcess>,
+    plans: [ProcessPlan; 2],
+    wires: [Wire; 2],
+    cluster: ClickHouse,
+    history: History,
+    /// Earlier states of the history, oldest first. A complete result must have all records of the first one.
+    earlier: VecDeque<(Instant, Vec<SentRequest>)>,
+}
+
+impl Deployment {
+    fn inject(&mut self, fault: Fault, random: &mut fastrand::Rng) {
+        let collector = random.usize(..2);
+        let shard = random.usize(..3);
+        match fault {
+            Fault::KillCollector => {
+                self.collectors.remove(collector).kill().unwrap();
+                self.search(0);
+                self.collectors.insert(collector, start_ready(&self.plans[collector]));
+            }
+            Fault::KillShard => {
+                self.cluster.nodes[shard].kill();
+                self.history.wait_for_more(REQUESTS_PER_INSERT);
+                assert!(self.search(collector).cut_short.is_some(), "a result without shard {shard} looks complete");
+                self.cluster.nodes[shard].run().unwrap();
+            }
+            Fault::CutOffCollector => {
+                self.wires[collector].silence();
+                self.history.wait_for_more(random.usize(..REQUESTS_PER_INSERT));
+                self.search(1 - collector);
+                self.wires[collector].restore();
+            }
+            // The other shards keep their rows of each attempt. A kill leaves such copies only by chance.
+            Fault::RefuseInserts => {
+                let copies_before = self.surplus_rows();
+                let node = &self.cluster.nodes[shard];
+                node.sql("ALTER TABLE outrigger.logs_local ADD CONSTRAINT fails CHECK tenant != 'default'").unwrap();
+                eventually("a retry has stored rows again", || self.surplus_rows() > copies_before);
+                node.sql("ALTER TABLE outrigger.logs_local DROP CONSTRAINT fails").unwrap();
+                self.search(collector);
+            }
+        }
+    }
+
+    /// The number of rows in ClickHouse that repeat the record of another row.
+    fn surplus_rows(&self) -> usize {
+        let sql = "SELECT count() - uniqExact(collector, sequence) FROM outrigger.logs WHERE tenant = 'default'";
+        self.cluster.nodes[0].sql(sql).unwrap().parse().unwrap()
+    }
+
+    /// Searches at a collector. No record may be doubled or altered, and a result that lacks one that is due must say so.
+    fn search(&mut self, collector: usize) -> Found {
+        self.earlier.push_back((Instant::now(), self.history.so_far()));
+        while self.earlier.get(1).is_some_and(|(time, _)| time.elapsed() > OVERDUE) {
+            self.earlier.pop_front();
+        }
+        let found = search_all(self.collectors[collector].web, "").unwrap();
+        let all = check_kept(&self.history.so_far(), &found.records);
+        assert_eq!((all.doubled, all.altered), (0, 0), "{all}");
+        let due = check_kept(&self.earlier[0].1, &found.records);
+        assert!(due.lost == 0 || found.cut_short.is_some(), "{due}");
+        found
+    }
+
+    /// Waits, under load, until each collector gives a complete result with all that is acknowledged so far.
+    fn wait_for_recovery(&mut self) {
+        let sent = self.history.so_far();
+        for collector in 0..self.collectors.len() {
+            eventually("a complete result has every record", || {
+                let found = self.search(collector);
+                let lost = check_kept(&sent, &found.records).lost;
+                if lost == 0 && found.cut_short.is_none() { Ok(()) } else { Err((lost, found.cut_short)) }
+            });
+        }
+        // Both collectors have shown these records, so they are due from now on.
+        self.earlier = VecDeque::from([(Instant::now(), sent)]);
+    }
+}
 
 /// Waits for a complete result that has every acknowledged record once.
 fn all_kept(web: SocketAddr, history: &[SentRequest]) {
@@ -35,16 +124,18 @@ fn all_kept(web: SocketAddr, history: &[SentRequest]) {
     });
 }
 
+/// Each round has every kind of fault, without time to recover between them.
 #[test]
-fn after_forty_kills_and_cuts_every_acknowledged_record_is_found_once() {
+fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
     let dir = tempfile::tempdir().unwrap();
-    let mut cluster = three_shards(dir.path());
+    let cluster = three_shards(dir.path());
     let wires = [0, 1].map(|node| Wire::to(cluster.nodes[node].http).unwrap());
     let plans = [0, 1].map(|number| ProcessPlan {
         otlp_http: Some(reserve_address().unwrap()),
         ..plan_of(dir.path(), &format!("collector-{number}"), wires[number].address)
     });
-    let (mut collectors, history) = (Vec::from_iter(plans.iter().map(start_ready)), History::default());
+    let collectors = Vec::from_iter(plans.iter().map(start_ready));
+    let history = History::default();
     let senders = [0, 1].map(|number| {
         let pause = Duration::from_millis(60);
         let plan = LoadPlan {
@@ -56,63 +147,41 @@ fn after_forty_kills_and_cuts_every_acknowledged_record_is_found_once() {
         };
         Senders::start(collectors[number].otlp_http, &plan, &history)
     });
-    let (mut random, mut earlier) = (fastrand::Rng::with_seed(58), VecDeque::from([(Instant::now(), Vec::new())]));
-    let mut complete_results = 0;
-    let mut search = |web: SocketAddr| {
-        earlier.push_back((Instant::now(), history.so_far()));
-        while earlier.get(1).is_some_and(|(time, _)| time.elapsed() > OVERDUE) {
-            earlier.pop_front();
-        }
-        let found = search_all(web, "").unwrap();
-        let [due, all] = [&earlier[0].1, &history.so_far()].map(|sent| check_kept(sent, &found.records));
-        assert!(all.doubled == 0 && (due.lost == 0 || found.cut_short.is_some()), "{due}\n{all}");
-        complete_results += usize::from(found.cut_short.is_none());
-    };
-    for fault in 0..FAULTS {
-        sleep(Duration::from_millis(random.u64(300..1_500)));
-        let which = random.usize(..6);
-        match fault % 3 {
-            0 => {
-                collectors.remove(which % 2).kill().unwrap();
-                search(collectors[0].web);
-                collectors.insert(which % 2, start_ready(&plans[which % 2]));
-            }
-            1 => {
-                cluster.nodes[which % 3].kill();
-                sleep(Duration::from_millis(800));
-                search(collectors[which % 2].web);
-            }
-            _ => {
-                wires[which % 2].cut();
-                search(collectors[1 - which % 2].web);
-                wires[which % 2].restore();
-            }
-        }
-        cluster.nodes.iter_mut().for_each(|node| node.run().unwrap());
-    }
-    senders.into_iter().for_each(Senders::stop);
+    let earlier = VecDeque::from([(Instant::now(), Vec::new())]);
+    let mut deployment = Deployment { collectors, plans, wires, cluster, history: history.clone(), earlier };
+    history.wait_for_more(REQUESTS_PER_INSERT);
+    deployment.wait_for_recovery();
 
-    collectors.iter().for_each(|collector| all_kept(collector.web, &history.so_far()));
-    let count = |table: &str| {
-        cluster.nodes[0]
-            .sql(&format!("SELECT count() FROM outrigger.{table} = 'default'"))
-            .unwrap()
-            .parse::<usize>()
-            .unwrap()
-    };
-    let (rows, visible) = (count("logs WHERE tenant"), count("otel_logs WHERE Tenant"));
-    assert_eq!(visible, search_all(collectors[0].web, "").unwrap().records.len());
-    assert!(
-        rows > visible && complete_results > 0,
-        "the faults were too mild or too harsh: {rows} rows, {complete_results} complete results"
-    );
-    collectors.into_iter().for_each(stopped_cleanly);
+    let mut random = fastrand::Rng::with_seed(58);
+    let mut faults = [Fault::KillCollector, Fault::KillShard, Fault::CutOffCollector, Fault::RefuseInserts];
+    for round in 0..rounds(2, 14) {
+        random.shuffle(&mut faults);
+        for fault in faults {
+            // The fault meets the writers at a random step of their cycle.
+            history.wait_for_more(random.usize(10..10 + REQUESTS_PER_INSERT));
+            println!("round {round}: {fault:?}");
+            deployment.inject(fault, &mut random);
+        }
+        deployment.wait_for_recovery();
+    }
+    for sender in senders {
+        sender.stop();
+    }
+
+    for collector in &deployment.collectors {
+        all_kept(collector.web, &history.so_far());
+    }
+    let in_view = deployment.cluster.nodes[0].sql("SELECT count() FROM outrigger.otel_logs WHERE Tenant = 'default'");
+    assert_eq!(in_view.unwrap(), deployment.search(0).records.len().to_string());
+    for collector in deployment.collectors {
+        stopped_cleanly(collector);
+    }
 }
 
 #[test]
 fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let mut clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let mut clickhouse = start_servers(dir.path(), 1);
     let mut plan = plan_of(dir.path(), "collector", clickhouse.nodes[0].http);
     plan.collector_yaml += "  wal: { segment_size: 1MiB, budget: 6MiB }\n";
     let (first, mut load, mut history) = (start_ready(&plan), LogLoad::new("load", 1, start_time()), Vec::new());

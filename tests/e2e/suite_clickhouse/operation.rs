@@ -1,6 +1,6 @@
 //! What an operator meets: errors at the start, a change of store, the live tail, and queries that are given up.
 
-use super::{Fleet, create_tables, json, plan_of};
+use super::{Fleet, create_tables, json, plan_of, start_servers};
 use crate::calls::{ask, gauge, post, send_json, value};
 use crate::dashboards::{CLICKHOUSE_ROW, evaluate, panel_queries};
 use crate::demo::run;
@@ -9,7 +9,6 @@ use crate::ways_in::found;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
-use testkit::clickhouse::ClickHouse;
 use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually, reserve_address};
@@ -39,7 +38,7 @@ fn send(process: &OutriggerProcess, line: &str) {
 #[test]
 fn a_wrong_setting_is_explained_at_the_start() {
     let dir = tempfile::tempdir().unwrap();
-    let cluster = ClickHouse::start(dir.path(), 2).unwrap();
+    let cluster = start_servers(dir.path(), 2);
     let node = &cluster.nodes[0];
     check_refused(&plan_of(dir.path(), "a", reserve_address().unwrap()), "check collector.clickhouse.url");
     check_refused(&plan_of(dir.path(), "a", node.native), "is not the HTTP interface of ClickHouse");
@@ -133,7 +132,7 @@ fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
 #[test]
 fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     let dir = tempfile::tempdir().unwrap();
-    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let clickhouse = start_servers(dir.path(), 1);
     let [plan, other] = ["first", "other"].map(|name| plan_of(dir.path(), name, clickhouse.nodes[0].http));
     let embedded = ProcessPlan { collector_yaml: String::new(), ..plan.clone() };
     let process = start_ready(&embedded.clone().with_small_heads());
@@ -172,7 +171,7 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
 #[test]
 fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
     let dir = tempfile::tempdir().unwrap();
-    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let clickhouse = start_servers(dir.path(), 1);
     let (node, mut plan) = (&clickhouse.nodes[0], plan_of(dir.path(), "collector", clickhouse.nodes[0].http));
     plan.collector_yaml += "  query: { timeout: 5m }\n";
     let process = start_ready(&plan);
@@ -193,7 +192,7 @@ fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
 #[test]
 fn the_tables_and_the_position_file_of_version_1_are_read() {
     let (dir, sample) = (tempfile::tempdir().unwrap(), repository().join("tests/formats/clickhouse-1"));
-    let clickhouse = ClickHouse::start(dir.path(), 1).unwrap();
+    let clickhouse = start_servers(dir.path(), 1);
     let (node, tables) = (&clickhouse.nodes[0], fs::read_to_string(sample.join("tables.sql")).unwrap());
     tables.split_terminator(";\n").for_each(|sql| drop(node.sql(sql).unwrap()));
     let process = start_ready(&plan_of(dir.path(), "reader", node.http));

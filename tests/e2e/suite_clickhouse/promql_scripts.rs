@@ -1,18 +1,19 @@
 //! The test scripts of Prometheus give the same results from three shards as from the embedded store.
 //!
 //! The suite `promql` checks the results themselves. Here each state of a script's series is a tenant in both stores.
+//! All series are stored. A soak runs all evaluations, and the short form every eighth.
 
 use super::Fleet;
-use super::contract::{KEEP, client_of};
+use super::contract::{KEEP, client_of, store_of};
 use basics::{GIB, MemoryBudget, OsDisk, TenantId, TenantName, Timestamp};
-use clickhouse_store::{ClickHouseStore, KnownSeries, Run, SampleInsert};
+use clickhouse_store::{KnownSeries, Run, SampleInsert};
 use metric_store::{MetricStore, StoredSamples};
 use model::{CollectorId, LabelSet, QueryWatch, Sample, SampleValue, SeriesError, SeriesSource};
 use promql::notation::{self, Item};
 use promql::{Alone, Engine, Query, Settings, Steps};
-use service::SystemClock;
 use std::path::Path;
 use std::sync::Arc;
+use tests::environment::rounds;
 
 /// The series that are loaded, each with its interval, and the lines `eval ...` that follow.
 #[derive(Clone, Default)]
@@ -95,6 +96,7 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     let folder = std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").expect("`cargo xtask test clickhouse` names the scripts");
     let mut paths = Vec::from_iter(Path::new(&folder).read_dir().unwrap().map(|entry| entry.unwrap().path()));
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
+    paths.sort();
     let cases = Vec::from_iter(paths.iter().flat_map(|path| cases_of(&std::fs::read_to_string(path).unwrap())));
     let (fleet, runtime) = (Fleet::of_three_shards(), tokio::runtime::Runtime::new().unwrap());
     let [embedded, writer, reader] = ["embedded", "writer", "reader"].map(|name| {
@@ -102,7 +104,7 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
             .unwrap()
     });
     let client = client_of(&fleet.clickhouse);
-    let shards = runtime.block_on(async { ClickHouseStore::new(client.clone(), Arc::new(SystemClock::new())) });
+    let shards = runtime.block_on(async { store_of(&client) });
     writer.continue_in(Arc::new(shards.clone()), CollectorId(1), StoredSamples::default());
     reader.continue_in(Arc::new(shards.clone()), CollectorId(2), StoredSamples::default());
     for (number, case) in (0..).zip(&cases) {
@@ -120,15 +122,21 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     });
 
     let (mut differences, mut with_series) = (Vec::new(), 0);
+    let stride = rounds(8, 1);
+    let mut evaluation_count = 0;
+    runtime.block_on(shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId))).unwrap();
     for (tenant, case) in (0..).map(TenantId).zip(&cases) {
-        runtime.block_on(shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId))).unwrap();
         let [own, other] = [&embedded, &reader].map(|store| store.snapshot(tenant));
         for line in &case.evaluations {
+            evaluation_count += 1;
+            if evaluation_count % stride != 0 {
+                continue;
+            }
             let [want, got] = [&own, &other].map(|snapshot| evaluate(snapshot, line));
             with_series += usize::from(got.contains("labels"));
             differences.extend((want != got).then(|| format!("{line}: {got:.300} instead of {want:.300}")));
         }
     }
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), differences.join("\n"));
-    assert!(with_series > 1_000, "only {with_series} evaluations have series");
+    assert!(with_series > 1_000 / stride, "only {with_series} evaluations have series");
 }

@@ -1,7 +1,7 @@
 //! The demo's telemetry gives the same responses from three shards as from the embedded store.
 
 use super::{json, plan_of, three_shards};
-use crate::calls::{now_ns, resource, send_json};
+use crate::calls::{gauge, now_ns, resource, send_json, value};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
 use crate::ways_in::{now, start};
@@ -10,6 +10,7 @@ use std::time::Duration;
 use testkit::eventually;
 use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::ProcessPlan;
+use tests::environment::{is_soak, rounds};
 
 /// Each with its query, if it takes one.
 const REQUESTS: [(&str, &str); 35] = [
@@ -130,8 +131,9 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
         accounts.as_array().unwrap().iter().find(is_wanted).map(|account| account["stored"].clone())
     };
     eventually("the writer has all metrics", || stored_samples(embedded.web) == stored_samples(writer.web));
-
-    std::thread::sleep(Duration::from_secs(3));
+    // Samples are committed in order, so the reader has them all once it shows a later one.
+    send_json(&embedded, "/v1/metrics", &gauge("marker", "marker", 1));
+    eventually("the reader has all metrics", || value(&reader, None, "marker") == "1");
 
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
         let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
@@ -156,24 +158,64 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
         embedded.web,
         &format!("/api/v1/spans/query?since=1d&q={}", percent_encoded("status:error | stats count()")),
     );
-    assert!(failed["rows"].to_string().contains(&in_view.unwrap()), "{failed}");
+    let in_view: u64 = in_view.unwrap().parse().unwrap();
+    assert!(in_view > 0, "the demo has no failed spans");
+    assert_eq!(failed["rows"], json!([[in_view]]));
     [embedded, writer, reader].into_iter().for_each(stopped_cleanly);
 }
 
-/// Compares the place of the injected service, for six faults of three days. A soak takes all 46, which need more than ten minutes.
+/// Two small incidents, a delay and a lack of CPU, for which both stores must have the same findings. A soak replays all 46.
+const SMALL_INCIDENTS: &str = "train-b/115";
+
+/// Replays labelled incidents into a collector. Returns each with its `findings`, and the `place` of the injected service in those.
+fn replay(mut plan: ProcessPlan, start: &str) -> Vec<Value> {
+    plan.collector_yaml += "  query: { timeout: 5m }\n";
+    let file = plan.work_dir.join("findings.json");
+    let only = if is_soak() { "/" } else { SMALL_INCIDENTS };
+    crate::findings::replay_incidents(plan, &["--only", only, "--start", start, "--save", file.to_str().unwrap()]);
+    serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
+}
+
+/// What the findings of an incident claim, in their order and without their figures.
+fn claims(incident: &Value) -> Vec<Value> {
+    let mut claims = Vec::new();
+    for (list, fields) in [
+        ("incidents", &["service", "finding", "affects"][..]),
+        ("faults", &["id", "kind", "service", "calls", "caller", "operations", "passed_on_by"]),
+        ("patterns", &["service", "pattern"]),
+    ] {
+        for finding in incident["findings"][list].as_array().unwrap() {
+            claims.push(fields.iter().map(|field| finding[field].clone()).collect());
+        }
+    }
+    claims
+}
+
+// FIXME: The responses should be equal. Today about one finding in six differs in its figures or is missing on one store; see
+// docs/known-issues.md. The embedded store's own figures change at a seal, so the difference cannot be asserted.
 #[test]
 fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
     let fleet = super::Fleet::of_three_shards();
-    let mut plan = fleet.plan("a");
-    plan.collector_yaml += "  query: { timeout: 5m }\n";
     let start = (now().0 / 1_000_000_000 - 200).to_string();
-    let only = if tests::environment::is_soak() { "/" } else { "/13" };
-    let [embedded, shards] = [ProcessPlan::in_dir(fleet.dir.path()), plan].map(|plan| {
-        let printed = crate::findings::replay_incidents(plan, &["--only", only, "--start", &start]);
-        Vec::from_iter(printed.lines().filter(|line| line.contains(" place ")).map(str::to_owned))
-    });
-    assert_eq!(shards, embedded);
-    assert!(shards.iter().filter(|line| line.ends_with("place 1")).count() >= 4, "{shards:#?}");
+    let embedded = replay(ProcessPlan::in_dir(fleet.dir.path()), &start);
+    let shards = replay(fleet.plan("a"), &start);
+    assert_eq!([embedded.len(), shards.len()], [rounds(2, 46); 2]);
+
+    let mut claim_count = 0;
+    let mut shared_count = 0;
+    for (want, got) in embedded.iter().zip(&shards) {
+        let tenant = want["tenant"].as_str().unwrap();
+        assert_eq!(got["place"], want["place"], "{tenant}");
+        let want_claims = claims(want);
+        let got_claims = claims(got);
+        if tenant.starts_with(&SMALL_INCIDENTS.replace('/', "-")) {
+            assert_eq!(got["place"], 1, "{tenant}");
+            assert_eq!(got_claims, want_claims, "{tenant}");
+        }
+        claim_count += want_claims.len().max(got_claims.len());
+        shared_count += want_claims.iter().filter(|claim| got_claims.contains(claim)).count();
+    }
+    assert!(3 * shared_count >= 2 * claim_count, "the stores agree on {shared_count} of {claim_count} findings");
 }
 
 #[test]
@@ -202,7 +244,7 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
     let query = |text: &str| format!("/api/v1/spans/query?q={}", percent_encoded(text));
     for process in [&small, &embedded] {
         eventually("all spans are stored", || {
-            json(process.web, &query("* | stats count()"))["rows"].to_string().contains("60000")
+            json(process.web, &query("* | stats count()"))["rows"] == json!([[60_000]])
         });
     }
     let range = format!("&start={}&end={}", first / 1_000_000_000, (first + 25 * MINUTE) / 1_000_000_000);

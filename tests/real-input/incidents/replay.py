@@ -1,6 +1,6 @@
 """Replays labelled incidents into a collector, and prints how often findings name the right service.
 
-Usage: replay.py DATA OTLP_URL WEB_URL [--seed N] [--only TEXT] [--start SECONDS] [--sent FILE]
+Usage: replay.py DATA OTLP_URL WEB_URL [--seed N] [--only TEXT] [--start SECONDS] [--sent FILE] [--save FILE]
 
 DATA is the Nezha data set (Yu and others, ESEC/FSE 2023, github.com/IntelligentDDS/Nezha) as lines of JSON. It has a folder for each
 recorded day, with `healthy.jsonl.xz` and a file `HHMM-*.jsonl.xz` for each injected fault. Times are in microseconds.
@@ -145,6 +145,9 @@ def call(url, tenant, body=None):
 
 def send_day(folder, args, start):
     """Sends the cases of a day, whose faults all begin at `start`. Returns each one's tenant, label and end."""
+    paths = sorted(path for path in folder.glob("[0-9]*.jsonl.xz") if args.only in f"{folder.name}/{path.name}")
+    if not paths:
+        return []
     chance = random.Random(args.seed)
     head, traces = read(folder / "healthy.jsonl.xz")
     deck, timed = [prepared(head["names"], trace) for trace in traces], []
@@ -155,7 +158,7 @@ def send_day(folder, args, start):
     minutes = range(start - HEALTHY + 30 * SECOND, start - 20 * SECOND, 60 * SECOND)
     usual = [(at, pod, *chance.choice(values)[:2]) for pod, values in head["metrics"].items() if values for at in minutes]
     cases = []
-    for path in sorted(path for path in folder.glob("[0-9]*.jsonl.xz") if args.only in f"{folder.name}/{path.name}"):
+    for path in paths:
         case, traces = read(path)
         tenant = f"{folder.name}-{path.name[:4]}"
         own = [(start + trace[0], prepared(case["names"], trace)) for trace in traces]
@@ -192,6 +195,7 @@ def judge(args, cases):
         reaching = [one for one in found["faults"] + found["patterns"] if (one["until"] or began) >= began]
         named = list(dict.fromkeys((one.get("calls") or {}).get("name") or one["service"] for one in reaching))
         place = named.index(case["service"]) + 1 if case["service"] in named else 0
+        case.update(place=place, findings=found)
         first += place == 1
         among_three += 1 <= place <= 3
         print(f"{case['tenant']:16} {case['fault']:9} {case['service']:29} place {place or '-'}")
@@ -219,6 +223,7 @@ def main():
     parser.add_argument("--only", default="", help="replay the cases whose path has this text")
     parser.add_argument("--start", type=int, default=int(time.time()) - 200, help="the Unix time at which the faults begin")
     parser.add_argument("--sent", type=Path, help="list what was sent in this file; if it exists, only judge")
+    parser.add_argument("--save", type=Path, help="write the cases with their findings to this file, as JSON")
     args = parser.parse_args()
     if args.sent and args.sent.exists():
         cases = [case for case in json.loads(args.sent.read_text()) if args.only in case["tenant"]]
@@ -229,6 +234,8 @@ def main():
         if args.sent:
             args.sent.write_text(json.dumps(cases))
     judge(args, cases)
+    if args.save:
+        args.save.write_text(json.dumps(cases))
 
 
 if __name__ == "__main__":
