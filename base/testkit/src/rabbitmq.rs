@@ -4,7 +4,7 @@
 //!
 //! Start at [`RabbitMq::start`].
 
-use crate::reserve_address;
+use crate::{DEADLINE, reserve_address};
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -20,8 +20,6 @@ const OF_DEBIAN: &str = "usr/lib/rabbitmq/bin";
 const ERLANG_OF_DEBIAN: &str = "usr/lib/erlang/bin";
 /// Longest wait until it takes connections.
 const START_DEADLINE: Duration = Duration::from_secs(160);
-/// Longest wait for `rabbitmqctl`, which itself waits for ever for a broker that does not stop.
-const CONTROL_SECONDS: &str = "40";
 /// Longest wait for a response of one that is there.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// What a client of AMQP 0-9-1 begins with. A broker that is there answers with a method.
@@ -194,8 +192,10 @@ impl RabbitMq {
     /// # Errors
     /// When it refuses, with what it printed, or does not answer in time.
     pub fn control(&self, arguments: &[&str]) -> io::Result<String> {
+        // `rabbitmqctl` itself would wait for ever for a broker that does not stop.
         let mut command = self.command(Path::new("timeout"));
-        let output = command.arg(CONTROL_SECONDS).arg(self.scripts.join("rabbitmqctl")).args(arguments).output()?;
+        command.arg(DEADLINE.as_secs().to_string()).arg(self.scripts.join("rabbitmqctl"));
+        let output = command.args(arguments).output()?;
         if output.status.success() {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
