@@ -104,17 +104,19 @@ fn large_messages_stay_within_the_memory_budget(cluster: &Cluster) {
             client.publish(&headers[..if key_count == 0 { 1 } else { 2 }], &filler);
         }
         let mut numbers: Vec<usize> = Vec::new();
-        testkit::eventually("all have been pulled", || {
-            let messages =
-                client.pull_with("billing", &json!({ "max_messages": 8, "wait_ms": 1_000, "lease_ms": 3_600_000 }));
+        let pull = json!({ "max_messages": 8, "wait_ms": 1_000, "lease_ms": 3_600_000 });
+        while numbers.len() < COUNT {
+            let messages = testkit::eventually(&format!("more than {} messages arrive", numbers.len()), || {
+                let messages = client.pull_with("billing", &pull);
+                assert!(replica.metric("outrigger_memory_reserved_bytes").unwrap() < f64::from(64 << 20));
+                if messages.is_empty() { None } else { Some(messages) }
+            });
             // One lease stays open, and must not hold up the other messages.
-            client.ack(&messages[usize::from(key_count == 0 && numbers.is_empty()).min(messages.len())..]);
+            client.ack(&messages[usize::from(key_count == 0 && numbers.is_empty())..]);
             numbers.extend(
                 messages.iter().map(|message| message["headers"]["number"].as_str().unwrap().parse::<usize>().unwrap()),
             );
-            assert!(replica.metric("outrigger_memory_reserved_bytes").unwrap() < f64::from(64 << 20));
-            numbers.len() >= COUNT
-        });
+        }
         for key in 0..key_count {
             assert!(numbers.iter().filter(|number| *number % key_count == key).is_sorted(), "{numbers:?}");
         }
