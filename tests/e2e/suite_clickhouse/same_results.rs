@@ -131,8 +131,9 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
         accounts.as_array().unwrap().iter().find(is_wanted).map(|account| account["stored"].clone())
     };
     eventually("the writer has all metrics", || stored_samples(embedded.web) == stored_samples(writer.web));
-    // Samples are committed in order, so the reader has them all once it shows a later one.
-    send_json(&embedded, "/v1/metrics", &gauge("marker", "marker", 1));
+    // Samples are committed in order, so the reader has them all once it shows a later one. That one adds no value of `job`.
+    let jobs = json(embedded.web, &format!("/api/v1/label/job/values?start={start}&end={end}"));
+    send_json(&embedded, "/v1/metrics", &gauge("marker", jobs["data"][0].as_str().unwrap(), 1));
     eventually("the reader has all metrics", || value(&reader, None, "marker") == "1");
 
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
