@@ -71,6 +71,13 @@ struct Held {
     failed_moves: u8,
 }
 
+impl Held {
+    /// Tells whether it is a delayed message that its destination has refused too often in a row.
+    fn is_refused(&self) -> bool {
+        self.envelope.delayed.is_some() && self.failed_moves >= MOVE_ATTEMPTS_MAX
+    }
+}
+
 /// The fetched messages of a queue, by their tags.
 #[derive(Debug)]
 pub(crate) struct Window {
@@ -219,19 +226,21 @@ impl Window {
         tags.sort_unstable();
         tags.iter().for_each(|tag| self.set(*tag, State::Moving));
         let parcel = |tag: u64| {
-            let Held { message, envelope, .. } = self.held.get(&tag)?;
+            let held = self.held.get(&tag)?;
+            let Held { message, envelope, .. } = held;
             let destination = match (&envelope.dead, &envelope.delayed) {
                 (_, Some((destination, _))) => destination.clone(),
                 (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
                 (None, None) => Destination::Queue(self.queue.name.clone()),
             };
             let is_requeued = matches!(destination, Destination::Queue(_));
-            Some(Parcel {
-                tag,
-                message: message.clone(),
-                envelope: Envelope { is_requeued, ..envelope.clone() },
-                destination,
-            })
+            let mut envelope = Envelope { is_requeued, ..envelope.clone() };
+            // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
+            if held.is_refused() {
+                envelope.delayed = Some((destination.clone(), now.wall));
+                envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(REFUSED_PAUSE)));
+            }
+            Some(Parcel { tag, message: message.clone(), envelope, destination })
         };
         tags.into_iter().filter_map(parcel).collect()
     }
@@ -239,15 +248,12 @@ impl Window {
     /// Records whether the broker has confirmed a parcel. If not, it is sent again after a pause.
     pub(crate) fn moved(&mut self, tag: u64, is_confirmed: bool, now: Now) {
         if !is_confirmed {
-            if let Some(Held { envelope, failed_moves, .. }) = self.held.get_mut(&tag) {
-                *failed_moves = failed_moves.saturating_add(1);
-                // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
-                if let Some((_, wake_at)) = envelope.delayed.as_mut().filter(|_| *failed_moves >= MOVE_ATTEMPTS_MAX) {
-                    *wake_at = now.wall;
-                    envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(REFUSED_PAUSE)));
-                }
-            }
-            return self.set(tag, State::Leaving { at: now.steady.saturating_add(RETRY_PAUSE) });
+            let Some(held) = self.held.get_mut(&tag) else { return };
+            // When the ladder fails too, the broker is down and the destination is not to blame. So the count starts again.
+            held.failed_moves = if held.is_refused() { 0 } else { held.failed_moves.saturating_add(1) };
+            // The ladder is tried at once. After a pause the broker might be back, and the message would wait needlessly.
+            let pause = if held.is_refused() { Duration::ZERO } else { RETRY_PAUSE };
+            return self.set(tag, State::Leaving { at: now.steady.saturating_add(pause) });
         }
         self.counts.dead_lettered += u64::from(self.held.get(&tag).is_some_and(|held| held.envelope.dead.is_some()));
         self.remove(tag);

@@ -124,3 +124,20 @@ fn a_delayed_message_that_its_topic_keeps_refusing_is_delayed_again() {
     });
     assert_eq!(steps, [None, None, None, Some(256)]);
 }
+
+#[test]
+fn a_delayed_message_is_delivered_right_after_an_outage_of_any_length() {
+    for outage_seconds in 1..20 {
+        let mut window = Window::new(7, crate::delays::Step(0).queue(), SubscriptionSettings::default());
+        let delayed = Some((Destination::Topic("orders".to_owned()), at(0).wall));
+        add(&mut window, 1, None, Envelope { delayed, deliver_at: Some(at(0).wall), ..Envelope::default() });
+        for second in 0..outage_seconds {
+            while !window.take_parcels(at(second)).is_empty() {
+                window.moved(1, false, at(second));
+            }
+        }
+        let Parcel { mut envelope, destination, .. } = window.take_parcels(at(outage_seconds)).remove(0);
+        let step = crate::delays::next_step(&mut envelope, &destination, at(outage_seconds).wall);
+        assert_eq!(step, None, "after {outage_seconds} s");
+    }
+}
