@@ -5,6 +5,7 @@
 
 use std::env;
 use std::fs;
+use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -13,6 +14,17 @@ pub use testkit::real_input_dir;
 /// How many rounds a proof makes: few in the test command, many in a soak (`OUTRIGGER_SOAK=1`).
 pub fn rounds(in_tests: usize, in_soak: usize) -> usize {
     if is_soak() { in_soak } else { in_tests }
+}
+
+/// The seed of a random series: that of `variable`, else a new one in a soak, else `in_tests`. It is printed, so a failure repeats.
+pub fn series_seed(variable: &str, in_tests: u64) -> u64 {
+    let seed = match env::var(variable) {
+        Ok(text) => text.parse().unwrap_or_else(|_| panic!("{variable} is {text:?}; use a whole number")),
+        Err(_) if is_soak() => RandomState::new().hash_one(variable),
+        Err(_) => in_tests,
+    };
+    println!("{variable}={seed}");
+    seed
 }
 
 /// True in a soak.

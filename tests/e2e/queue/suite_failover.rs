@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::{eventually, reserve_address};
-use tests::environment::{is_soak, real_input_dir, rounds};
+use tests::environment::{is_soak, real_input_dir, rounds, series_seed};
 use tests::real_input::ExternalProcess;
 
 /// The load goes on until it has this many confirmed messages for each fault.
@@ -77,7 +77,7 @@ struct Fleet {
 }
 
 fn check(cluster: Cluster) {
-    let seed = std::env::var("FAILOVER_SEED").map_or(1, |text| text.parse().unwrap());
+    let seed = series_seed("FAILOVER_SEED", 1);
     let slots = Vec::from_iter((0..SLOT_COUNT).map(|_| (reserve_address().unwrap(), None)));
     let mut fleet = Fleet { cluster, slots, random: fastrand::Rng::with_seed(seed) };
     (0..3).for_each(|slot| fleet.start(slot));

@@ -13,7 +13,7 @@ use testkit::log_load::LogLoad;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::wire::Wire;
 use testkit::{DEADLINE, eventually, reserve_address};
-use tests::environment::rounds;
+use tests::environment::{rounds, series_seed};
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders, SentRequest, start_time};
 
@@ -152,7 +152,7 @@ fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
     history.wait_for_more(REQUESTS_PER_INSERT);
     deployment.wait_for_recovery();
 
-    let mut random = fastrand::Rng::with_seed(58);
+    let mut random = fastrand::Rng::with_seed(series_seed("OUTRIGGER_SOAK_SEED", 58));
     let mut faults = [Fault::KillCollector, Fault::KillShard, Fault::CutOffCollector, Fault::RefuseInserts];
     for round in 0..rounds(2, 14) {
         random.shuffle(&mut faults);
