@@ -11,10 +11,12 @@ pub(crate) const OPEN_DEADLINE: Duration = Duration::from_secs(15);
 pub(crate) const MOVE_DEADLINE: Duration = Duration::from_secs(20);
 /// Pause before a failed connection or publish is tried again.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// A delayed message that its destination refuses this often is delayed again, by [`REFUSED_PAUSE`].
+/// A delayed message that its destination refuses this often is delayed again, by its age within the next two limits.
 pub(crate) const MOVE_ATTEMPTS_MAX: u8 = 3;
-/// Just over one step of the delay ladder.
-pub(crate) const REFUSED_PAUSE: Duration = Duration::from_secs(257);
+/// Just over the first step of the delay ladder.
+pub(crate) const REFUSED_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// Just over its fourth step.
+pub(crate) const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(257);
 /// The shortest wait of a pull: a message takes a moment from its confirm to its subscription's owner.
 pub(crate) const PULL_WAIT_MIN: Duration = Duration::from_millis(200);
 

@@ -9,7 +9,7 @@
 
 use crate::broker::{Destination, Queue};
 use crate::envelope::{Envelope, cut};
-use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE, RETRY_PAUSE};
+use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE_MAX, REFUSED_PAUSE_MIN, RETRY_PAUSE};
 use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
 use queue_engine::{
@@ -237,8 +237,11 @@ impl Window {
             let mut envelope = Envelope { is_requeued, ..envelope.clone() };
             // All tenants share a step, so a message that its destination keeps refusing goes back up the ladder.
             if held.is_refused() {
+                // The pause is the message's age, so it doubles each time. That keeps it short when the cause was an
+                // outage that ended while the ladder was tried.
+                let pause = now.wall.since(message.published_at()).clamp(REFUSED_PAUSE_MIN, REFUSED_PAUSE_MAX);
                 envelope.delayed = Some((destination.clone(), now.wall));
-                envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(REFUSED_PAUSE)));
+                envelope.deliver_at = envelope.deliver_at.max(Some(now.wall.saturating_add(pause)));
             }
             Some(Parcel { tag, message: message.clone(), envelope, destination })
         };

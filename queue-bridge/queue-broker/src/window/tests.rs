@@ -113,16 +113,19 @@ fn a_native_publisher_cannot_send_a_message_to_another_queue_by_its_headers() {
 }
 
 #[test]
-fn a_delayed_message_that_its_topic_keeps_refusing_is_delayed_again() {
-    let mut window = Window::new(7, crate::delays::Step(0).queue(), SubscriptionSettings::default());
-    let delayed = Some((Destination::Topic("orders".to_owned()), at(0).wall));
-    add(&mut window, 1, None, Envelope { delayed, deliver_at: Some(at(0).wall), ..Envelope::default() });
-    let steps = [0, 1, 2, 3].map(|seconds| {
-        let Parcel { mut envelope, destination, .. } = window.take_parcels(at(seconds)).remove(0);
-        window.moved(1, false, at(seconds));
-        crate::delays::next_step(&mut envelope, &destination, at(seconds).wall).map(|step| step.0)
-    });
-    assert_eq!(steps, [None, None, None, Some(256)]);
+fn a_delayed_message_that_its_topic_keeps_refusing_is_delayed_again_for_longer_as_it_ages() {
+    for (age_seconds, step) in [(0, 4), (20, 16), (100, 64), (86_400, 256)] {
+        let mut window = Window::new(7, crate::delays::Step(0).queue(), SubscriptionSettings::default());
+        let delayed = Some((Destination::Topic("orders".to_owned()), at(0).wall));
+        add(&mut window, 1, None, Envelope { delayed, deliver_at: Some(at(0).wall), ..Envelope::default() });
+        let steps = [0, 1, 2, 3].map(|attempt| {
+            let now = at(age_seconds + attempt);
+            let Parcel { mut envelope, destination, .. } = window.take_parcels(now).remove(0);
+            window.moved(1, false, now);
+            crate::delays::next_step(&mut envelope, &destination, now.wall).map(|step| step.0)
+        });
+        assert_eq!(steps, [None, None, None, Some(step)], "at an age of {age_seconds} s");
+    }
 }
 
 #[test]
