@@ -58,29 +58,38 @@ pub(crate) fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
     std::thread::spawn(move || {
         for (number, stream) in listener.incoming().enumerate() {
             let mut stream = stream.unwrap();
-            let mut request = Vec::new();
-            let mut piece = [0; 4_096];
-            let body = loop {
-                let count = stream.read(&mut piece).unwrap();
-                request.extend_from_slice(&piece[..count]);
-                let text = String::from_utf8_lossy(&request).into_owned();
-                if let Some((_, body)) = text.split_once("\r\n\r\n")
-                    && let Ok(body) = serde_json::from_str::<Value>(body)
-                {
-                    break body;
-                }
-            };
+            // A sender that is killed leaves a connection without a whole request, or does not read the response.
+            let Some(body) = read_json_body(&mut stream) else { continue };
             if number < refusals {
                 stream.write_all(b"HTTP/1.1 400 No\r\ncontent-length: 3\r\nconnection: close\r\n\r\nodd").unwrap();
                 continue;
             }
-            stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").unwrap();
+            let answered = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+            basics::ignore_error(answered, "the sender was killed");
             if posted.send(body).is_err() {
                 return;
             }
         }
     });
     (address, received)
+}
+
+/// Reads an HTTP request. Returns `None` if the connection ends before its body is whole.
+fn read_json_body(stream: &mut impl Read) -> Option<Value> {
+    let mut request = Vec::new();
+    let mut piece = [0; 4_096];
+    loop {
+        let count = stream.read(&mut piece).ok()?;
+        if count == 0 {
+            return None;
+        }
+        request.extend_from_slice(&piece[..count]);
+        if let Some((_, body)) = String::from_utf8_lossy(&request).split_once("\r\n\r\n")
+            && let Ok(body) = serde_json::from_str(body)
+        {
+            return Some(body);
+        }
+    }
 }
 
 fn alertmanager(dir: &Path) -> (ExternalProcess, SocketAddr) {

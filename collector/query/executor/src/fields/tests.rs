@@ -14,6 +14,20 @@ fn kinds(records: &[Record], field: &Field) -> BTreeMap<u8, u64> {
     kinds
 }
 
+/// The number of records in which the field is a list of two or more objects, and of nothing else.
+fn count_lists_of_objects(records: &[Record], field: &Field) -> u64 {
+    let mut count = 0;
+    for record in records {
+        if let Some(Value::Array(values)) = value(record, field)
+            && values.len() > 1
+            && values.iter().all(|value| value.kind() == ValueKind::Map)
+        {
+            count += 1;
+        }
+    }
+    count
+}
+
 proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(256))]
 
@@ -41,6 +55,11 @@ proptest! {
                 // What is an object in another record is listed by what is in it.
                 got.remove(&(ValueKind::Map as u8));
                 want.remove(&(ValueKind::Map as u8));
+                // So are several objects at one path. The reference shows them as a list, like a real list of objects.
+                let got_lists = got.remove(&(ValueKind::Array as u8)).unwrap_or(0);
+                let want_lists = want.remove(&(ValueKind::Array as u8)).unwrap_or(0);
+                let fewest_lists = want_lists - count_lists_of_objects(sample, &facts.field);
+                prop_assert!((fewest_lists..=want_lists).contains(&got_lists), "{:?}", &facts.field);
             }
             prop_assert_eq!(got, want, "{:?}", &facts.field);
         }
