@@ -129,6 +129,8 @@ impl Runner {
         command.arg("--binaries-metadata").arg(program_list(selection.programs));
         command.arg("--").args(selection.filter(suite, &self.filter));
         set_environment(&mut command, selection, form, "NEXTEST_TEST_THREADS");
+        // Otherwise nextest starts itself once more for each test, which takes longer than most tests do.
+        command.env("NEXTEST_DOUBLE_SPAWN", "0");
         let result = if suite.load == Load::Machine {
             stage::run_quietly(&mut command, "cargo nextest")
         } else {

@@ -153,7 +153,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "faults",
         summary: "system calls that fail, and data of earlier versions",
         tier: Tier::Durability,
-        budget: seconds(90),
+        budget: seconds(60),
         installation: seconds(20),
         load: Load::OneCore,
         subjects: &["wal", "engine"],
@@ -164,7 +164,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "power-cut",
         summary: "power cuts and full disks, on loop devices",
         tier: Tier::Durability,
-        budget: seconds(90),
+        budget: seconds(30),
         installation: seconds(10),
         load: Load::OneCore,
         subjects: &["wal", "engine"],
@@ -174,7 +174,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: DEFAULT,
         summary: "format, tidy, unit tests, short crash proofs, and end-to-end tests that need only our binary",
-        budget: seconds(250),
+        budget: seconds(270),
         steps: &[
             Step::Check("format", format),
             Step::Check("tidy", tidy::run),
@@ -190,14 +190,14 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "clippy",
         summary: "lints of code and tests",
-        budget: seconds(300),
+        budget: seconds(270),
         steps: &[Step::Check("clippy", clippy)],
         ..USUAL
     },
     Suite {
         name: "limits",
         summary: "limits on time, memory and stack; one test at a time",
-        budget: seconds(360),
+        budget: seconds(260),
         installation: seconds(10),
         subjects: &["service", "allocator", "receivers", "scheduler", "cache-proxy"],
         needs: &[LINUX, PYTHON, REDIS],
@@ -207,7 +207,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "clickhouse",
         summary: "collectors on ClickHouse: equal results on three shards, kills and cuts, shared alerts, deletes, and a move",
-        budget: seconds(420),
+        budget: seconds(380),
         installation: seconds(30),
         subjects: &["clickhouse-store", "clickhouse-writer", "executor", "collector"],
         needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE, Need::Data(PROMQL_SCRIPTS), Need::Data(LABELLED_INCIDENTS)],
@@ -217,7 +217,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "brokers",
         summary: "RabbitMQ and Kafka as backends: the contract, replicas, outages, native and generated clients",
-        budget: seconds(300),
+        budget: seconds(280),
         installation: seconds(240),
         subjects: &["queue-bridge", "queue-broker", "queue-kafka", "queue-rabbitmq"],
         needs: &[
@@ -241,7 +241,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "failover",
         summary: "random faults of replicas, consumers and brokers, on three nodes of RabbitMQ and of Kafka",
-        budget: seconds(150),
+        budget: seconds(120),
         installation: seconds(120),
         subjects: &["queue-broker", "queue-kafka", "queue-rabbitmq"],
         needs: &[
@@ -262,7 +262,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "browser",
         summary: "the web UI: types, unit tests, the committed build, and Chromium",
-        budget: seconds(300),
+        budget: seconds(540),
         installation: seconds(90),
         subjects: &["ui", "api", "sign-in"],
         needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, NGINX, WEB_PACKAGES],
@@ -272,7 +272,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "sdks",
         summary: "real SDKs, Envoy, MCP clients, DuckDB, and examples/shop",
-        budget: seconds(150),
+        budget: seconds(90),
         installation: seconds(150),
         subjects: &["receivers", "codecs", "mcp"],
         needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
@@ -281,7 +281,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "redis",
         summary: "the cache-proxy with Redis, Valkey, real clients and job queues",
-        budget: seconds(80),
+        budget: seconds(140),
         installation: seconds(90),
         subjects: &["cache-proxy", "cache-engine", "cache-scripts", "resp"],
         needs: &[MICROMAMBA, Need::Node, PYTHON, OPENSSL, SIDEKIQ, REDIS, CACHE_CLIENTS],
@@ -290,7 +290,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "outages",
         summary: "findings, notifications and the web UI for overlapping faults in Django, Celery, PostgreSQL and Express",
-        budget: seconds(180),
+        budget: seconds(190),
         installation: seconds(120),
         subjects: &["insights", "alerts"],
         needs: &[LINUX, Need::Node, PYTHON, POSTGRESQL, LIBRARY, CHROMIUM, KOREAN_FONTS, WEB_PACKAGES],
@@ -299,7 +299,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "incidents",
         summary: "the accuracy of findings on 46 published faults, and their false alarms",
-        budget: seconds(180),
+        budget: seconds(190),
         load: Load::OneCore,
         subjects: &["insights"],
         needs: &[PYTHON, Need::Data(LABELLED_INCIDENTS)],
@@ -308,7 +308,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "network",
         summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
-        budget: seconds(180),
+        budget: seconds(90),
         installation: seconds(10),
         load: Load::HalfCore,
         subjects: &["bucket", "replication", "forwarder"],
@@ -318,7 +318,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "prometheus",
         summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
-        budget: seconds(120),
+        budget: seconds(45),
         installation: seconds(90),
         load: Load::HalfCore,
         subjects: &["alerts", "rules", "live-series", "grafana-apis"],
@@ -328,7 +328,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "docs",
         summary: "the documentation site, its links, and the commands of the README and the guides",
-        budget: seconds(120),
+        budget: seconds(75),
         installation: seconds(30),
         load: Load::OneCore,
         subjects: &["outrigger"],
@@ -339,7 +339,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "shippers",
         summary: "rsyslog, syslog-ng, nginx, HAProxy, exporters, and clients of Loki, Elasticsearch and Zipkin",
-        budget: seconds(60),
+        budget: seconds(30),
         installation: seconds(90),
         load: Load::OneCore,
         subjects: &["receivers", "scraper", "codecs"],
