@@ -12,6 +12,7 @@
 
 mod named_paths;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::ready::Need;
@@ -85,6 +86,8 @@ pub(crate) struct Sources {
     rust_files: BTreeMap<String, RustFile>,
     /// Every file, whether it is text or not.
     paths: BTreeSet<String>,
+    /// The paths that each file names. Most files are inputs of many suites, and searching them takes most of the time.
+    named_paths: RefCell<BTreeMap<String, BTreeSet<String>>>,
 }
 
 impl Sources {
@@ -92,7 +95,7 @@ impl Sources {
         let members = tree.members();
         let rust_files = tree.rust_files().into_iter().map(|file| (file.path.clone(), file)).collect();
         let paths = tree.files.keys().chain(&tree.others).cloned().collect();
-        Sources { tree, members, rust_files, paths }
+        Sources { tree, members, rust_files, paths, named_paths: RefCell::default() }
     }
 
     /// Tells whether the repository has this file.
@@ -221,7 +224,10 @@ impl Sources {
         if !inputs.add(path, distance) {
             return;
         }
-        for named in self.paths_named_in(path) {
+        let mut cache = self.named_paths.borrow_mut();
+        let all_named = cache.entry(path.to_string()).or_insert_with(|| self.paths_named_in(path)).clone();
+        drop(cache);
+        for named in all_named {
             self.add_named(inputs, &named, distance);
         }
     }
