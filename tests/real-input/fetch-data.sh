@@ -2,7 +2,7 @@
 # Downloads the test data that is no part of this project into target/data, each from a pinned commit. Skips what is there.
 # Needs git and Python, and takes about 1 GB while it runs.
 #
-# NOT RUN against GitHub. PROMETHEUS_URL and NEZHA_URL can name mirrors.
+# NOT RUN against GitHub itself, only against mirrors. PROMETHEUS_URL and NEZHA_URL can name those.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=$here/../../target/data
