@@ -32,3 +32,6 @@ pub use broker::{
 pub use envelope::Envelope;
 pub use session::Session;
 pub use spool::Spool;
+
+#[cfg(test)]
+mod tests;
