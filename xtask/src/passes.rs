@@ -2,7 +2,8 @@
 //!
 //! Always true:
 //! - a record stands for the short form of a whole suite: a run with a filter leaves none, and neither does the long form;
-//! - a failure of either form removes the record, so an earlier pass never hides it;
+//! - a failure of either form removes the record, and so does the start of a whole short run. An earlier pass hides neither
+//!   a failure nor a hang;
 //! - a pass is recorded only if its inputs are still those that were built.
 //!
 //! Start at [`Fingerprint::new`].
@@ -10,7 +11,7 @@
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
@@ -30,6 +31,9 @@ pub(crate) struct Fingerprint {
     settings: u64,
     paths: Vec<PathBuf>,
     hash: String,
+    /// When each path was last written. A file that was changed and restored has its old hash, but may have been built in
+    /// between.
+    modified: Vec<Option<SystemTime>>,
 }
 
 /// Makes the fingerprints of one checkout.
@@ -81,8 +85,9 @@ impl Fingerprint {
                 paths.extend(names.iter().map(|name| folder.join(name)));
             }
         }
+        let modified = modification_times(&paths);
         let hash = hash_files(settings, &paths);
-        Fingerprint { record: passes.folder.join(suite.name), settings, paths, hash }
+        Fingerprint { record: passes.folder.join(suite.name), settings, paths, hash, modified }
     }
 
     /// The time that the suite took, if it has passed with these inputs.
@@ -94,7 +99,7 @@ impl Fingerprint {
 
     /// Records a pass. Returns `false`, and records nothing, when an input has changed since the fingerprint was made.
     pub(crate) fn record_pass(&self, took: Duration) -> Result<bool, Failure> {
-        if hash_files(self.settings, &self.paths) != self.hash {
+        if hash_files(self.settings, &self.paths) != self.hash || modification_times(&self.paths) != self.modified {
             return Ok(false);
         }
         files::write(&self.record, &format!("{} {}\n", self.hash, took.as_secs()))?;
@@ -105,6 +110,10 @@ impl Fingerprint {
     pub(crate) fn forget(&self) -> Result<(), Failure> {
         files::remove(&self.record)
     }
+}
+
+fn modification_times(paths: &[PathBuf]) -> Vec<Option<SystemTime>> {
+    paths.iter().map(|path| fs::metadata(path).and_then(|metadata| metadata.modified()).ok()).collect()
 }
 
 fn hash_files(seed: u64, paths: &[impl AsRef<Path>]) -> String {

@@ -142,6 +142,19 @@ impl Runner {
     }
 }
 
+/// Waits until no other run uses this target folder, and excludes others until the file is dropped.
+///
+/// A second run would replace the lists of programs, and the first would then leave out tests without noticing.
+pub(crate) fn lock() -> Result<fs::File, Failure> {
+    let path = run_folder().join("lock");
+    let file = files::create(&path)?;
+    if file.try_lock().is_err() {
+        println!("waiting for another `cargo xtask test` in this target folder");
+        file.lock().map_err(|source| Failure::Disk { action: "lock", path: path.display().to_string(), source })?;
+    }
+    Ok(file)
+}
+
 /// The number of cores that this process may use.
 pub(crate) fn core_count() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)

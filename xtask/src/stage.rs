@@ -1,7 +1,9 @@
 //! Runs programs for the chores: in the repository's folder, without stdin, with their output shown as it comes.
 
 use std::io::{BufRead, BufReader};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
 use crate::failure::Failure;
 
@@ -67,12 +69,22 @@ pub(crate) fn succeeds(command: &mut Command) -> bool {
     command.stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
 }
 
-/// The folder cargo builds into.
-pub(crate) fn target_folder() -> std::path::PathBuf {
-    match std::env::var_os("CARGO_TARGET_DIR") {
-        Some(folder) => crate::repository().join(folder),
-        None => crate::repository().join("target"),
-    }
+/// The folder cargo builds into. Cargo is asked once, because its configuration files can move the folder.
+pub(crate) fn target_folder() -> PathBuf {
+    static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
+        // When cargo cannot read the manifests, the first build fails and says why.
+        configured_target_folder().unwrap_or_else(|| crate::repository().join("target"))
+    });
+    FOLDER.clone()
+}
+
+fn configured_target_folder() -> Option<PathBuf> {
+    let output = cargo(&["metadata", "--no-deps", "--offline", "--format-version=1"]).output().ok()?;
+    // One key is not worth a JSON parser, which would have to be compiled before the first task starts.
+    let metadata = String::from_utf8(output.stdout).ok()?;
+    let (_, rest) = metadata.rsplit_once(r#""target_directory":""#)?;
+    let (folder, _) = rest.split_once('"')?;
+    Some(PathBuf::from(folder))
 }
 
 fn words(command: &Command) -> String {

@@ -5,6 +5,7 @@
 //!   such as one that needs a Docker engine, unless it was named. The last lines name every suite that did not run;
 //! - the choice is final before the first test starts, and so are the builds and installations;
 //! - every chosen suite runs, whatever an earlier one found, so one run shows all failures;
+//! - only one run uses a target folder at a time. A second one waits;
 //! - nothing waits for a person: programs are started without stdin.
 //!
 //! Start at [`run`]; the suites are in [`SUITES`].
@@ -40,6 +41,7 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
         list(&request.chosen(), request.form());
         return Ok(());
     }
+    let _lock = runner::lock()?;
     let sources = Sources::new(Tree::read(&crate::repository())?);
     let chosen = request.chosen();
     let affected = change::affected_suites(request, &sources)?;
@@ -184,16 +186,19 @@ fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
     let suite = job.suite;
     println!("\n== {}: {}", suite.name, suite.summary);
     let begun = Instant::now();
+    let is_recorded = request.filter.is_empty() && request.form() == Form::Short;
+    // A run that is stopped after a failure, or because a test hangs, must not leave the earlier pass behind.
+    let forgotten = if is_recorded { job.fingerprint.forget() } else { Ok(()) };
     let mut tally = runner.run_suite(suite, request.form());
     let took = begun.elapsed();
     let recorded = if tally.failed > 0 {
         job.fingerprint.forget()
-    } else if request.filter.is_empty() && request.form() == Form::Short {
+    } else if is_recorded {
         record_pass(job, took)
     } else {
         Ok(())
     };
-    if let Err(failure) = recorded {
+    if let Err(failure) = forgotten.and(recorded) {
         tally.fail(format!("{}: {failure}", suite.name));
     }
     let status = if tally.failed == 0 { Status::Passed(took) } else { Status::Failed(took) };

@@ -75,3 +75,12 @@ fn a_pass_is_not_recorded_when_a_file_changed_during_the_run() {
     assert_eq!(before.earlier_pass(), None);
     assert_eq!(checkout.fingerprint("proxy").earlier_pass(), None);
 }
+
+#[test]
+fn a_pass_is_not_recorded_when_a_file_was_changed_and_restored_during_the_run() {
+    let checkout = Checkout::new("restored");
+    let before = checkout.fingerprint("proxy");
+    let file = fs::File::options().write(true).open(checkout.0.join("outrigger/src/main.rs")).unwrap();
+    file.set_modified(SystemTime::now() + Duration::from_secs(1)).unwrap();
+    assert!(!before.record_pass(TOOK).unwrap());
+}
