@@ -17,7 +17,7 @@ const UNOPTIMISED_STEP: usize = 7;
 
 /// Scales the number of cases of a costly test: `count` in an optimised build, and a fraction of it in the default tests.
 ///
-/// The suite `proofs` must list the test's crate, so that all cases are tried somewhere.
+/// The suite `proofs` runs the optimised tests of every crate that calls it.
 pub fn scaled(count: u32) -> u32 {
     if cfg!(debug_assertions) { count.div_ceil(UNOPTIMISED_DIVISOR) } else { count }
 }

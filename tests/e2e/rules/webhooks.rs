@@ -151,15 +151,19 @@ mod suite_prometheus {
         let rule = json!({ "alert": "Long", "expr": "vector(1)", "labels": { "over": "10" } });
         let rule_file = json!({ "groups": [{ "name": "shop", "interval": "1h", "rules": [rule] }] });
         let route = json!({ "group_by": ["alertname"], "group_wait": "1s", "group_interval": "1s" });
-        let begun = Instant::now();
         let mut both = SideBySide::start(dir.path(), &rule_file.to_string(), route, 3);
-        for reminders in 0..3 {
-            let message = both.ours.recv_timeout(DEADLINE).unwrap();
-            assert_eq!(summary(&message), "Long firing: 10 firing");
-            assert!(begun.elapsed() >= reminders * Duration::from_secs(3), "reminder {reminders} is early");
-        }
-        // Alertmanager has been sending its own meanwhile.
-        assert_eq!(summary(&both.theirs.recv_timeout(DEADLINE).unwrap()), "Long firing: 10 firing");
         both.expect(&["Long firing: 10 firing"]);
+        // Discard the reminders that came during a slow start.
+        while both.ours.try_recv().is_ok() || both.theirs.try_recv().is_ok() {}
+        let begun = Instant::now();
+        for _ in 0..3 {
+            assert_eq!(summary(&both.ours.recv_timeout(DEADLINE).unwrap()), "Long firing: 10 firing");
+        }
+        // Three reminders span two intervals, less the time that the first was under way. At one for each
+        // `group_interval` they would take at most three seconds.
+        assert!(begun.elapsed() >= Duration::from_secs(4), "the reminders are early: {:?}", begun.elapsed());
+        // A busy machine slows both senders, so Alertmanager is the measure for lateness.
+        let their_count = both.theirs.try_iter().count();
+        assert!((1..=6).contains(&their_count), "Alertmanager has sent {their_count} reminders meanwhile");
     }
 }

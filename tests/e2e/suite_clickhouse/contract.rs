@@ -282,7 +282,8 @@ fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     for query in COUNTED_IN_SQL.into_iter().chain(COUNTED_HERE) {
         let filter = search_lang::parse(query, NOW).unwrap();
         let (matched, fetched) = shards.check(&snapshot, &filter);
-        shards.check_counts(&snapshot, &filter);
+        let counted = shards.check_counts(&snapshot, &filter);
+        assert!(counted < 250 || ["결제", "*efus*"].contains(&query), "{query} is counted from {counted} rows");
         assert!(
             matched > 0 && fetched == matched as u64,
             "{query} has {matched} matches, and fetched {fetched} records"

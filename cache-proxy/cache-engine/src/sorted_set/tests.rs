@@ -2,7 +2,7 @@ use super::*;
 use proptest::prelude::*;
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(48))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     /// Held against a plain sorted list.
     #[test]

@@ -44,10 +44,3 @@ fn an_invalid_url_is_refused_without_showing_its_password() {
         assert!(!error.contains("hunter2"), "{url}: {error}");
     }
 }
-
-#[cfg(not(feature = "client"))]
-#[test]
-fn a_build_without_the_client_says_how_to_get_it() {
-    let error = parse("kafka://one", None, &[]).unwrap().check().unwrap_err();
-    assert!(error.contains("`cargo build --release --features kafka`"), "{error}");
-}

@@ -3,6 +3,7 @@
 use crate::queue::deployment::{Backend, Client, Cluster, Replica, payloads, start_replicas};
 use serde_json::{Value, json};
 use testkit::http_client::get;
+use testkit::rabbitmq::RabbitMq;
 use testkit::{DEADLINE, eventually, reserve_address};
 
 #[test]
@@ -132,4 +133,28 @@ fn queues_that_an_operator_deletes_are_created_again(cluster: &Cluster) {
     assert_eq!(cluster.rabbitmq[0].control(&["eval", delete]).unwrap().trim(), "ok");
     client.publish(&[], "for both");
     assert_eq!(payloads(&[client.take_one(), client.take_from("audit", 1).remove(0)]), ["for both"; 2]);
+}
+
+/// RabbitMQ refuses a message above its `max_message_size` by closing the channel, which fails the whole batch.
+#[test]
+fn a_message_that_closes_the_channel_is_refused_alone() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("rabbitmq.conf"), "max_message_size = 100000\n").unwrap();
+    let rabbitmq = RabbitMq::start(dir.path()).unwrap();
+    let replicas = start_replicas(&json!({ "url": rabbitmq.url() }), 1);
+    let client = Client::new(&[replicas[0].address()], "closing");
+    client.subscribe(&json!({}));
+    let large = "x".repeat(200_000);
+    let response = client.request("POST", "/messages", &[], large.as_bytes());
+    assert_eq!(response.status, 413, "{}", response.text());
+
+    let batch = json!({ "messages": [{ "data": "before" }, { "data": large }, { "data": "after" }] });
+    let response = client.call("POST", "/messages/batch", &batch);
+    let codes: Vec<&Value> = (0..3).map(|index| &response["results"][index]["error"]["code"]).collect();
+    assert_eq!(codes, [&Value::Null, &json!("too_large"), &Value::Null], "{response}");
+    let mut arrived = drain_until(&client, "after");
+    // The messages before the refused one are sent again, and so may be stored twice.
+    arrived.sort();
+    arrived.dedup();
+    assert_eq!(arrived, ["after", "before"]);
 }

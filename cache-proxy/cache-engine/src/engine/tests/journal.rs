@@ -18,9 +18,9 @@ const COMMANDS: &str = "lpush L E E,rpush L E E E E E,rpush L a a a a a a a a a 
     xgroup destroy X g,xgroup delconsumer X g E,xgroup setid X g 0,xreadgroup group g E count C streams X >,xack X g I,\
     xautoclaim X g E 0 0 count C,exists K,publish news E";
 
-/// How many random histories a test tries. A soak tries ten times as many.
+/// How many random histories a test tries.
 fn seed_count() -> u64 {
-    testkit::random_cases::cases(30).cases.into()
+    testkit::random_cases::costly_cases(150).cases.into()
 }
 
 fn table() -> Table {
