@@ -70,7 +70,7 @@ def demo_and_stop(installation):
 
 
 def readme(installation, text):
-    """Runs the `sh` blocks and compares the `text` blocks below them, by the rules of tests/src/readme.rs. Returns their number."""
+    """Runs the `sh` blocks and compares the `text` blocks below them, by the rules of tests/src/pages.rs. Returns their number."""
     blocks = re.findall(r"^```sh\n(?!cargo)(.*?)^```\n(?:\n*```text\n(.*?)^```)?", text, re.MULTILINE | re.DOTALL)
     require(blocks, "the README has no commands")
     for script, wanted in blocks:

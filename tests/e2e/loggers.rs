@@ -2,10 +2,10 @@
 //!
 //! The requests are replayed with other times: the successes throughout the last two hours, the failures in the last minutes.
 
-use crate::compose::file;
 use crate::endings::{balanced, stopped_cleanly};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
 use testkit::DEADLINE;
 use testkit::api_client::search_all;
@@ -29,7 +29,8 @@ fn loggers() -> BTreeSet<String> {
 fn request(is_wanted: impl Fn(&str) -> bool, ages: &[u64]) -> Value {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let mut resources = Vec::new();
-    for line in file("tests/real-input/loggers/collector-requests.jsonl").lines() {
+    let requests = fs::read_to_string(repository().join("tests/real-input/loggers/collector-requests.jsonl")).unwrap();
+    for line in requests.lines() {
         resources.append(serde_json::from_str::<Value>(line).unwrap()["resourceLogs"].as_array_mut().unwrap());
     }
     for scope in resources.iter_mut().flat_map(|resource| resource["scopeLogs"].as_array_mut().unwrap()) {

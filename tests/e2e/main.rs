@@ -57,6 +57,7 @@ mod starting;
 mod suite_clickhouse;
 mod tokens;
 mod traces;
+mod usual_ports;
 mod ways_in;
 
 // Files whose tests all belong to one suite. The attribute keeps them in this folder.

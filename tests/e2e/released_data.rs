@@ -3,7 +3,7 @@
 //! The process gets a clock that starts on the sample's day, so nothing in a sample ever expires.
 //! tests/formats/README.md says how the sample of a new version is made.
 
-use crate::readme::{Collector, pages_in};
+use crate::usual_ports::{Collector, pages_in};
 use basics::{OsDisk, StateFormat, StateLayout};
 use std::collections::BTreeMap;
 use std::fs;

@@ -10,7 +10,7 @@ use testkit::s3::LyingBucket;
 use tests::certificates::Authority;
 use tests::environment::{faketime_library, repository, run};
 use tests::network::HUB;
-use tests::readme::{blocks_marked, first_missing_sample};
+use tests::pages::{blocks_marked, first_missing_sample};
 
 const RUNNING: &str = "is running";
 const PUBLISHING: &str = "publishing to the bucket";
