@@ -22,7 +22,7 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     /// What it is needed for.
     pub(crate) kind: DependencyKind,
-    /// Whether it says `workspace = true`, and nothing else but `optional`.
+    /// Whether it says `workspace = true`, and nothing else that belongs in the root manifest.
     pub(crate) is_inherited: bool,
     /// Whether it has the key `package`.
     pub(crate) is_renamed: bool,
@@ -72,7 +72,7 @@ impl Manifest {
                 let offset = table.key(name).and_then(|key| key.span()).map_or(0, |span| span.start);
                 let has_one_key = item
                     .as_table_like()
-                    .is_some_and(|keys| keys.iter().filter(|(key, _)| *key != "optional").count() == 1);
+                    .is_some_and(|keys| keys.iter().filter(|(key, value)| !is_local(kind, key, value)).count() == 1);
                 found.push(Dependency {
                     name: name.to_owned(),
                     kind,
@@ -83,5 +83,17 @@ impl Manifest {
             }
         }
         found
+    }
+}
+
+/// Tells whether a key of a dependency has to stand in the member's own manifest.
+fn is_local(kind: DependencyKind, key: &str, value: &Item) -> bool {
+    match key {
+        "optional" => true,
+        // In the root manifest, tokio's paused clock would be compiled into the product.
+        "features" if kind == DependencyKind::Tests => {
+            value.as_array().is_some_and(|names| names.iter().all(|name| name.as_str() == Some("test-util")))
+        }
+        _ => false,
     }
 }
