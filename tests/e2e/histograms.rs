@@ -167,7 +167,11 @@ fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
 
     let ours = Prometheus::at(process.web, None);
     counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
-    let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
+    // A large request is acknowledged before it is stored, and its spans are counted before they can be searched.
+    let services = eventually("the spans are stored", || {
+        let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
+        if services["services"].as_array().unwrap().is_empty() { Err(services) } else { Ok(services) }
+    });
     let dashboard = panel_queries(&repository().join("dashboards/services.json"));
     for (share, figure) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
         let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");

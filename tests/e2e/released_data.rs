@@ -122,7 +122,7 @@ fn data_of_a_later_version_is_refused_and_no_byte_of_it_changes() {
 #[test]
 fn every_format_has_a_sample_and_a_test_that_reads_it() {
     let table = fs::read_to_string(repository().join("tests/formats/README.md")).unwrap();
-    for page in pages_in("docs/formats").into_iter().filter(|page| !page.ends_with("README.md")) {
+    for page in pages_in("docs/formats").into_iter().filter(|page| !page.ends_with("/README.md")) {
         let link = format!("](../../{page})");
         let rows = table.lines().map(|line| line.split('|').skip(1).collect::<Vec<_>>());
         let is_listed = rows.into_iter().any(|cells| match cells[..] {

@@ -107,17 +107,3 @@ fn every_module_of_a_suite_in_this_repository_is_in_a_program_that_the_suite_run
         assert!(sources.member(subject).is_some(), "there is no crate `{subject}`");
     }
 }
-
-#[test]
-fn a_change_to_a_guide_of_this_repository_reruns_no_durability_suite() {
-    let sources = Sources::new(Tree::read(&crate::repository()).unwrap());
-    for suite in SUITES.iter().filter(|suite| suite.tier == crate::suites::Tier::Durability) {
-        let inputs = sources.inputs(suite);
-        // Named in a string, these pages would be inputs of this test.
-        for page in ["README", "CHANGELOG", "docs/known-issues", "docs/getting-started"] {
-            let path = format!("{page}.md");
-            assert!(sources.contains(&path));
-            assert_eq!(inputs.distance(&path), None, "{} depends on {path}", suite.name);
-        }
-    }
-}

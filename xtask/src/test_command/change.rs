@@ -10,18 +10,23 @@ use crate::{files, stage};
 pub(super) fn affected_suites(request: &Request, sources: &Sources) -> Result<Vec<&'static Suite>, Failure> {
     let Some(commit) = &request.changed_since else { return Ok(Vec::new()) };
     let chosen = request.chosen();
-    let mut ranked = rank(&changed_files(commit)?, sources);
+    let mut ranked = rank(&changed_files(commit)?, &candidates(sources), sources);
     ranked.retain(|suite| chosen.iter().all(|other| other.name != suite.name));
     Ok(ranked)
 }
 
+/// The suites that a change can call for, with their inputs.
+fn candidates(sources: &Sources) -> Vec<(&'static Suite, Inputs)> {
+    let suites = SUITES.iter().filter(|suite| suite.tier != Tier::Nightly);
+    suites.map(|suite| (suite, sources.inputs(suite))).collect()
+}
+
 /// Orders the affected suites by the distance of the closest changed file. Among equals, the suite with more changed files
 /// at that distance comes first, and then the cheaper one.
-fn rank(changed: &[String], sources: &Sources) -> Vec<&'static Suite> {
+fn rank(changed: &[String], candidates: &[(&'static Suite, Inputs)], sources: &Sources) -> Vec<&'static Suite> {
     let mut affected = Vec::new();
-    for suite in SUITES.iter().filter(|suite| suite.tier != Tier::Nightly) {
-        let inputs = sources.inputs(suite);
-        let distances: Vec<_> = changed.iter().filter_map(|path| distance(path, &inputs, sources)).collect();
+    for &(suite, ref inputs) in candidates {
+        let distances: Vec<_> = changed.iter().filter_map(|path| distance(path, inputs, sources)).collect();
         let Some(closest) = distances.iter().min() else { continue };
         let file_count = distances.iter().filter(|distance| *distance == closest).count();
         affected.push(((*closest, std::cmp::Reverse(file_count), suite.budget), suite));
