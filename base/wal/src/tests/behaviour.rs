@@ -4,10 +4,11 @@ use super::plain_log::PlainLog;
 use super::run::settings;
 use crate::limits::{ENTRY_BYTES_MAX, PAGE_BYTES, SEGMENT_BYTES, shared_entry_bytes_max};
 use crate::{NewEntry, Position, RefusalReason, Step, WalError, WalSettings, WalState};
-use basics::{ErrorClass, MIB};
+use basics::{Disk, ErrorClass, MIB};
 use bytes::Bytes;
 use std::path::Path;
-use testkit::faulty_disk::{Call, Fault};
+use std::sync::Arc;
+use testkit::faulty_disk::{Call, Fault, FaultyDisk};
 
 #[test]
 fn all_that_waits_is_one_write_and_one_sync_and_is_answered_in_order() {
@@ -483,4 +484,14 @@ fn the_space_that_a_trim_would_leave_is_known_in_advance() {
         wal.trim(position).unwrap();
         assert_eq!(log.stats().used_bytes, expected, "{position}");
     }
+}
+
+/// With a lower position, the stores of a restored copy would take new entries for ones that they have sealed.
+#[test]
+fn a_log_that_was_begun_at_a_position_gives_that_to_its_first_entry() {
+    let disk = FaultyDisk::new(0);
+    let settings = settings();
+    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    crate::begin_at(&shared, &settings.dir, Position(40)).unwrap();
+    assert_eq!(PlainLog::on(disk, settings).add(1, 100), 40);
 }

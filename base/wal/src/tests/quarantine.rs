@@ -1,6 +1,7 @@
 //! Damaged files are evidence: they are set aside, and only the operator removes them.
 
 use super::oracle::{Excuse, Verdict, violation};
+use super::plain_log::PlainLog;
 use super::run::{End, Run};
 use super::script::Op;
 use std::path::PathBuf;
@@ -45,4 +46,20 @@ pub(super) fn damaged_files_are_kept() -> Verdict {
 #[test]
 fn a_damaged_file_is_set_aside_when_it_is_trimmed_and_stays_there() {
     damaged_files_are_kept().unwrap();
+}
+
+#[test]
+fn a_file_without_a_header_is_deleted_only_if_it_is_blank_and_readable() {
+    for (byte, is_readable, quarantined_bytes) in [(0, true, 0), (0x55, true, 8_192), (0, false, 8_192)] {
+        let mut log = PlainLog::new();
+        log.add(1, 100);
+        let path = log.settings.dir.join("00000000000000ff.wal");
+        log.disk.put(&path, &[byte; 8_192]);
+        if !is_readable {
+            log.disk.spoil(&path, 4_096, 4_096);
+        }
+        let log = log.restarted();
+        assert!(!log.disk.paths().contains(&path));
+        assert_eq!(log.opened.recovery.quarantined_bytes, quarantined_bytes, "{byte}, readable: {is_readable}");
+    }
 }

@@ -4,6 +4,7 @@
 use super::bodies::{body, kind};
 use super::oracle::{Verdict, violation};
 use super::run::settings;
+use crate::format::BatchHeader;
 use crate::{NewEntry, Position, ReadEntry, WalError};
 use std::path::Path;
 use std::sync::Arc;
@@ -13,14 +14,22 @@ const SEGMENT: &str = "data/logs-wal/0000000000000001.wal";
 
 /// A log whose entries are these, each in a batch of its own.
 fn log_of(numbers: &[usize]) -> FaultyDisk {
+    log_with_seed(numbers, 5)
+}
+
+fn log_with_seed(numbers: &[usize], salt_seed: u64) -> FaultyDisk {
     let disk = FaultyDisk::new(0);
-    let mut opened = crate::open(Arc::new(disk.clone()), settings(), 5).expect("a disk without faults");
+    let mut opened = crate::open(Arc::new(disk.clone()), settings(), salt_seed).expect("a disk without faults");
     for number in numbers {
         let entry = NewEntry { kind: kind(*number), slices: vec![body(*number, 100)] };
         opened.wal.append(entry, Box::new(|_| {})).expect("a log without limits");
         opened.writer.step();
     }
     disk
+}
+
+fn salt_of(disk: &FaultyDisk) -> u64 {
+    BatchHeader::decode(&disk.bytes_of(Path::new(SEGMENT))[4096..]).unwrap().salt
 }
 
 /// Puts the second batch of one copy into the place of the other's. What is read then must be one of the two histories,
@@ -54,4 +63,29 @@ pub(super) fn splice() -> Verdict {
 #[test]
 fn a_batch_that_continues_another_history_is_damage() {
     splice().unwrap();
+}
+
+/// The first batches of two logs agree in segment and position. The salt and the chain tell them apart.
+#[test]
+fn a_batch_that_another_log_has_left_on_the_disk_is_never_served() {
+    let own = log_with_seed(&[1], 5);
+    let other = log_with_seed(&[11], 6);
+    let path = Path::new(SEGMENT);
+    assert_ne!(salt_of(&own), salt_of(&other));
+    let mut bytes = own.bytes_of(path);
+    bytes[4096..2 * 4096].copy_from_slice(&other.bytes_of(path)[4096..2 * 4096]);
+    own.put(path, &bytes);
+    let opened = crate::open(Arc::new(own), settings(), 7).unwrap();
+    assert!(opened.wal.reader(Position(0)).next().unwrap().is_none());
+}
+
+#[test]
+fn the_length_of_a_torn_batch_is_reported() {
+    let disk = log_of(&[1, 2]);
+    let path = Path::new(SEGMENT);
+    let mut bytes = disk.bytes_of(path);
+    bytes[2 * 4096 + 100] ^= 1;
+    disk.put(path, &bytes);
+    let opened = crate::open(Arc::new(disk), settings(), 6).unwrap();
+    assert!((100..4096).contains(&opened.recovery.torn_bytes), "{}", opened.recovery);
 }

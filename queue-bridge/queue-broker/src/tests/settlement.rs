@@ -232,3 +232,10 @@ async fn a_session_fetches_only_what_fits_its_memory_and_always_one_message() {
         assert_eq!(replica.try_pull(REQUEST, HOUR).await.unwrap().len(), 1);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_session_holds_no_more_messages_than_its_prefetch() {
+    let replica = replica_with(&["same"; 120]).await;
+    assert_eq!(replica.try_pull(PullRequest { messages_max: 120, ..REQUEST }, HOUR).await.unwrap().len(), 100);
+    assert_eq!(replica.broker.fetched_count(QUEUE), Some(100));
+}

@@ -24,13 +24,17 @@ fn window_of(keys: &[Option<&str>]) -> Window {
 }
 
 fn add(window: &mut Window, tag: u64, key: Option<&str>, envelope: Envelope) {
+    add_with_payload(window, tag, key, envelope, 0);
+}
+
+fn add_with_payload(window: &mut Window, tag: u64, key: Option<&str>, envelope: Envelope, payload_bytes: u64) {
     let message = NewMessage {
         id: tag.to_string(),
         is_id_idempotent: false,
         ordering_key: key.map(str::to_owned),
         content_type: String::new(),
         headers: Vec::new(),
-        payload: Vec::new().into(),
+        payload: vec![0; usize::try_from(payload_bytes).unwrap()].into(),
         not_before: None,
         expires_at: None,
     };
@@ -143,4 +147,126 @@ fn a_delayed_message_is_delivered_right_after_an_outage_of_any_length() {
         let step = crate::delays::next_step(&mut envelope, &destination, at(outage_seconds).wall);
         assert_eq!(step, None, "after {outage_seconds} s");
     }
+}
+
+#[test]
+fn a_message_is_delivered_until_the_moment_of_its_expiry_and_never_later() {
+    let mut window = window_of(&[]);
+    for (tag, seconds) in [(1, 0), (2, 10), (3, 11)] {
+        add(&mut window, tag, None, Envelope { expires_at: Some(at(seconds).wall), ..Envelope::default() });
+    }
+    assert_eq!(window.take_acks(), [1]);
+    window.expire(at(9));
+    assert!(window.take_acks().is_empty());
+    let deliveries = window.pull(REQUEST, at(10));
+    assert_eq!(deliveries.len(), 1);
+    assert_eq!(deliveries[0].expires_in, Some(Duration::from_secs(1)));
+    assert_eq!((window.take_acks(), window.counts.expired), (vec![2], 2));
+}
+
+#[test]
+fn a_message_does_not_expire_while_it_is_leased_or_becoming_a_dead_letter() {
+    let mut window = window_of(&[]);
+    add(&mut window, 1, None, Envelope { expires_at: Some(at(10).wall), ..Envelope::default() });
+    let receipt = pull(&mut window, 0, &["1"])[0];
+    window.expire(at(20));
+    let reject = Action::Reject { error: String::new(), reason: DeadReason::Rejected };
+    assert_eq!(window.settle(receipt, reject, at(20)), Some(1));
+    window.expire(at(20));
+    assert_eq!(window.take_parcels(at(20)).len(), 1);
+    window.expire(at(20));
+    assert!(window.take_acks().is_empty());
+}
+
+#[test]
+fn a_delay_step_keeps_an_expired_message_for_its_subscription_to_count() {
+    let mut window = Window::new(7, crate::delays::Step(4).queue(), SubscriptionSettings::default());
+    let delayed = Some((Destination::Topic("orders".to_owned()), at(4).wall));
+    add(&mut window, 1, None, Envelope { delayed, expires_at: Some(at(0).wall), ..Envelope::default() });
+    add(&mut window, 2, None, Envelope::default());
+    assert_eq!(window.take_acks(), [2], "a message without a destination cannot be moved");
+    assert!(window.take_parcels(at(3)).is_empty());
+    assert_eq!(window.take_parcels(at(4)).len(), 1);
+}
+
+#[test]
+fn a_retry_is_not_dropped_by_a_filter_that_was_added_since() {
+    let mut window = window_of(&[None]);
+    let receipt = pull(&mut window, 0, &["1"])[0];
+    window.settle(receipt, nack(0), at(0));
+    let envelope = window.take_parcels(at(0)).remove(0).envelope;
+    window.settings.filter = Some(Filter::Exact("id".to_owned(), "other".to_owned()));
+    add(&mut window, 2, None, envelope);
+    pull(&mut window, 0, &["2"]);
+}
+
+#[test]
+fn a_message_that_no_consumer_could_pull_becomes_a_dead_letter() {
+    let mut window = window_of(&[None]);
+    let empty_bytes = window.bytes() - HELD_BYTES;
+    let mut largest = MESSAGE_BYTES_MAX - empty_bytes;
+    // The stored length of a longer payload may take more bytes.
+    add_with_payload(&mut window, 2, None, Envelope::default(), largest);
+    largest -= window.held[&2].message.stored_len() as u64 - MESSAGE_BYTES_MAX;
+
+    let mut window = window_of(&[]);
+    add_with_payload(&mut window, 1, None, Envelope::default(), largest + 1);
+    add_with_payload(&mut window, 2, None, Envelope::default(), largest);
+    pull(&mut window, 0, &["2"]);
+    let parcel = window.take_parcels(at(0)).remove(0);
+    assert_eq!((parcel.tag, parcel.destination), (1, Destination::DeadLetters("orders.billing".to_owned())));
+}
+
+#[test]
+fn a_pull_ends_with_the_message_that_reaches_its_byte_limit() {
+    for (bytes_max, count) in [(0, 1), (1_000, 1), (1_500, 2), (2_500, 3)] {
+        let mut window = window_of(&[]);
+        for tag in 1..=4 {
+            add_with_payload(&mut window, tag, None, Envelope::default(), 1_000);
+        }
+        assert_eq!(window.pull(PullRequest { bytes_max, ..REQUEST }, at(0)).len(), count, "{bytes_max} bytes");
+    }
+}
+
+#[test]
+fn deliveries_and_settlements_are_counted() {
+    let mut window = window_of(&[None, None]);
+    add(&mut window, 3, None, Envelope { attempts: 1, ..Envelope::default() });
+    let receipts = pull(&mut window, 0, &["1", "2", "3"]);
+    assert_eq!((window.counts.delivered, window.counts.redelivered), (3, 1));
+    assert_eq!((window.leased_count(at(29)), window.leased_count(at(30))), (3, 0));
+    window.settle(receipts[0], Action::Ack, at(0));
+    window.settle(receipts[1], Action::Release, at(0));
+    window.settle(receipts[2], nack(0), at(0));
+    pull(&mut window, 0, &["2"]);
+    window.take_parcels(at(0));
+    window.moved(3, true, at(0));
+    let SubscriptionCounts { delivered, redelivered, done, dead_lettered, .. } = window.counts;
+    assert_eq!([delivered, redelivered, done, dead_lettered], [4, 2, 1, 1]);
+}
+
+#[test]
+fn a_blocked_message_that_expires_leaves_the_others_of_its_key_in_order() {
+    let mut window = window_of(&[Some("a")]);
+    add(&mut window, 2, Some("a"), Envelope { expires_at: Some(at(10).wall), ..Envelope::default() });
+    add(&mut window, 3, Some("a"), Envelope::default());
+    let receipt = pull(&mut window, 0, &["1"])[0];
+    window.expire(at(10));
+    assert_eq!((window.take_acks(), window.len()), (vec![2], 2));
+    pull(&mut window, 10, &[]);
+    window.settle(receipt, Action::Ack, at(10));
+    pull(&mut window, 10, &["3"]);
+}
+
+#[test]
+fn a_peek_shows_the_first_messages_with_their_leases_and_takes_none() {
+    let mut window = window_of(&[]);
+    for tag in 1..=4 {
+        add_with_payload(&mut window, tag, None, Envelope::default(), 1_000);
+    }
+    window.pull(PullRequest { messages_max: 1, ..REQUEST }, at(0));
+    let shown = window.peek(PageSize { messages: 3, bytes: 1_500 }, at(1));
+    let shown: Vec<_> = shown.iter().map(|entry| (entry.message.id(), entry.is_leased, entry.attempts)).collect();
+    assert_eq!(shown, [("1", true, 1), ("2", false, 0)]);
+    pull(&mut window, 1, &["2", "3", "4"]);
 }

@@ -80,3 +80,23 @@ fn an_entry_repeats_only_what_stands_before_it_and_came_shortly_before() {
     assert_eq!(repeats, [7], "also when nobody knows any more what it repeats");
     assert!(retries.kept(8, NOW).1.is_empty());
 }
+
+#[test]
+fn all_requests_of_trimmed_entries_are_saved_however_many_they_are() {
+    let retries = Retries::default();
+    for number in 0..2_500 {
+        retries.remember(key(number), known(number, NOW));
+    }
+    let (requests, _) = retries.kept(2_400, NOW);
+    assert_eq!(requests.len(), 2_400);
+}
+
+#[test]
+fn only_the_entries_that_repeat_another_are_listed_as_repeats() {
+    let retries = Retries::default();
+    retries.remember(key(1), known(1, NOW));
+    assert!(retries.is_repeat(key(1), 5, NOW));
+    assert!(!retries.is_repeat(key(2), 6, NOW));
+    assert_eq!(retries.repeats_within(&(0..10)), [5]);
+    assert!(retries.repeats_within(&(6..7)).is_empty());
+}
