@@ -267,8 +267,7 @@ impl Sources {
         let bases = ["", named_paths::parent(path), crate_folder];
         let candidates = match rust_file {
             Some(_) => named_paths::candidates(text, &bases),
-            // Scripts have three kinds of quotes.
-            None => named_paths::candidates(&text.replace(['\'', '`'], "\""), &bases),
+            None => named_paths::candidates(&named_paths::path_lines_of_script(text), &bases),
         };
         candidates.into_iter().filter(|candidate| self.is_data(candidate)).collect()
     }

@@ -26,6 +26,21 @@ pub(super) fn candidates(text: &str, bases: &[&str]) -> BTreeSet<String> {
     candidates
 }
 
+/// The lines of a script that may name a path, with one kind of quotes. A word such as "docs" is also a command of Redis, so a
+/// line needs a slash, a dot or a call that takes a path.
+pub(super) fn path_lines_of_script(text: &str) -> String {
+    const PATH_CALLS: [&str; 6] = ["join", "Path", "open", "dir", "resolve", "glob"];
+    let mut lines = String::new();
+    for line in text.replace(['\'', '`'], "\"").lines() {
+        let has_file_name = line.split('"').skip(1).step_by(2).any(|string| string.contains('.'));
+        if has_file_name || line.contains('/') || PATH_CALLS.iter().any(|call| line.contains(call)) {
+            lines.push_str(line);
+            lines.push('\n');
+        }
+    }
+    lines
+}
+
 /// The words of a string that may be paths. In a sentence or a command, a word needs a slash or a dot to count.
 fn path_words(string: &str) -> Vec<&str> {
     let mut words = Vec::new();

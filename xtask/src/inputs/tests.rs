@@ -27,7 +27,7 @@ const FILES: &[(&str, &str)] = &[
     ("tests/e2e/proxy.rs", ""),
     ("tests/e2e/shop.rs", ""),
     ("tests/src/senders.rs", ""),
-    ("tests/real-input/jobs/run.py", "open(f'{root}/docker/redis.conf')"),
+    ("tests/real-input/jobs/run.py", "open(f'{root}/docker/redis.conf')\nask('command', 'docs')"),
     ("tests/real-input/jobs/requirements.txt", ""),
     ("tests/real-input/mesh/envoy.yaml", ""),
     ("dashboards/cache.json", ""),
