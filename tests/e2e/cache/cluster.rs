@@ -225,9 +225,13 @@ mod suite_redis {
         let [source, target] = [2, 0].map(|place| cluster.server(place).say("cluster myid"));
         assert_eq!(cache.say("del foo"), "1");
         assert_eq!(cluster.server(0).say(&format!("cluster setslot 12182 importing {source}")), "OK");
-        for place in [0, 2, 1] {
-            assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
-        }
+        // In a new cluster, gossip that is still under way can give the slot back to its old server.
+        eventually("the new server keeps the slot", || {
+            for place in [0, 2, 1] {
+                assert_eq!(cluster.server(place).say(&format!("cluster setslot 12182 node {target}")), "OK");
+            }
+            cluster.server(0).say("exists foo") == "0"
+        });
         assert_eq!(cache.say("set foo 2"), "OK");
         assert_eq!(lines_before(&mut plain, "_"), ">2 $10 invalidate");
 
