@@ -77,10 +77,13 @@ const READ_RECORDS_MAX: u64 = 300_000;
 /// A search for records covers the time of about this many spans. For a quiet service it would otherwise read them all.
 const SEARCHED_SPANS: u64 = 1_000_000;
 /// With more operations than this, each needs more evidence, since more of them look bad by chance.
+/// The required log-likelihood ratio grows by the logarithm of the excess factor, as in a Bonferroni correction.
 const OPERATIONS_FEW: f64 = 20.0;
 /// Episodes in whose middle a slice is sampled: the clearest ones.
+/// Only episodes that have ended count, because the regular slices already cover the end of the range.
 const SAMPLED_EPISODES: usize = 2;
 /// A deployment at most this long before a fault is named with it.
+/// A longer time would name unrelated deployments, and a shorter one would miss faults that take a while to show.
 const AFTER_RELEASE: Duration = Duration::from_secs(15 * 60);
 /// The events of one trace within this many nanoseconds are one observation. A trace that is retried for ever makes many.
 const OBSERVATION_NANOS: i64 = 10_000_000_000;
@@ -211,7 +214,7 @@ fn look(
     // A fault may begin within the first minutes of data.
     let known_from =
         crate::environments::known_from(&[logs, spans], TimeRange { start: compared_from, ..range }, guard);
-    // Time after the last record would only widen the cells.
+    // Time after the last record would only widen the cells. For live data it is kept, because it may be a silence.
     let is_live = sources.watch.is_some_and(|watch| watch.is_live);
     let known_until =
         if is_live { range.end } else { sources.newest().max(known_from).max(range.start).min(range.end) };
@@ -219,10 +222,13 @@ fn look(
     let is_large = sealed_records(logs, known) + sealed_records(spans, known) > READ_RECORDS_MAX;
     let grid = if is_large { Grid::over_summaries(known) } else { Grid::over(known) };
     let mut inquiry = Inquiry { compared_from, ..Inquiry::new(guard, request, grid) };
+    // This scan must come first: it also sets the service names that all detectors use.
     let course = releases::course(&mut inquiry, logs, spans)?;
     let mut found = detect(&mut inquiry, sources, &course)?;
     name(&mut found);
     let mut result = FindingsResult { compared_from, ..FindingsResult::default() };
+    // The limit is applied in ranked order, so it cuts the least urgent findings. An incident that loses all its
+    // findings is left out.
     for (incident, findings) in incidents::incidents(found) {
         let counts = (result.faults.len(), result.patterns.len());
         for mut finding in findings {
@@ -238,6 +244,7 @@ fn look(
     }
     let mut releases: Vec<Release> =
         course.releases.into_iter().filter(|release| range.contains(release.time)).collect();
+    // The limit keeps the newest deployments, but they are listed oldest first.
     releases.reverse();
     inquiry.limit(&mut releases);
     releases.reverse();
@@ -246,9 +253,12 @@ fn look(
 }
 
 fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Course) -> Result<Vec<Found>, QueryError> {
+    // The time series of the operations show when something went wrong (decision 0052).
     let courses = &Courses::read(inquiry, sources.spans, inquiry.window())?;
     inquiry.likelier_min += (courses.all.len() as f64 / OPERATIONS_FEW).ln().max(0.0);
     let candidates = candidates::candidates(inquiry, courses, &|_| true);
+    // A sample of whole traces shows why. Its regular slices are sparse in the past and may miss an episode that has
+    // ended, so the clearest of those get a slice of their own.
     let is_over = |episode: &Episode| episode.until <= inquiry.grid.last_cell();
     let ended = candidates.iter().filter(|one| !one.is_faint).map(|one| one.episode).filter(is_over);
     let middles: Vec<usize> =
@@ -256,8 +266,11 @@ fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Cour
     let mut sample = Sample::read(inquiry, sources, courses, course.logged.records, &middles)?;
     sample.add_examples(inquiry, sources.spans, &faults::examples(inquiry, &sample, &candidates))?;
     let evidence = Evidence { spans: sources.spans, courses, sample: &sample, searched: inquiry.searched(courses) };
+    // Outcomes come after failures, because a finding about an exception may replace one about all failures.
     let mut found = faults::faults(inquiry, evidence, &candidates)?;
     outcomes::add(inquiry, evidence, &mut found)?;
+    // Look for trouble that began before the examined time. That reads up to a day of spans, so it skips operations
+    // that a candidate or an older tracked fault already accounts for.
     let open = sources.tracked.iter().flat_map(|incident| &incident.findings).filter_map(Finding::fault);
     let open: Vec<&Fault> = open.filter(|fault| fault.since < inquiry.window().start).collect();
     let is_known = |operation: &Operation| {
@@ -272,13 +285,16 @@ fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Cour
         let is_new = found.iter().all(|known| !known.finding.is_same_as(&lasting.finding));
         found.extend(is_new.then_some(lasting));
     }
+    // These detectors do not depend on each other. `incidents` relates their findings later.
     found.extend(stops::stops(inquiry, evidence, &course.heard)?);
     found.extend(waits::long_waits(inquiry, evidence)?);
     found.extend(steps::missing(inquiry, evidence, &course.releases)?);
     let readings = &Readings::read(inquiry, sources)?;
     found.extend(readings.faults(inquiry, evidence)?);
     found.extend(messages::new_patterns(inquiry, sources.logs, course, &sample)?);
+    // This detector must run last, because it reports only what no other finding shows.
     new_exceptions::add(inquiry, sources, evidence, &mut found)?;
+    // Name the latest deployment of the blamed service shortly before each fault.
     for one in &mut found {
         if let Finding::Fault(fault) = &mut one.finding {
             let near = fault.since.saturating_sub(AFTER_RELEASE)..=fault.since;
@@ -292,6 +308,8 @@ fn detect(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>, course: &Cour
 
 /// Gives an id to each finding that has none. Of different faults in one place, the later ones are told apart by their work.
 fn name(found: &mut [Found]) {
+    // Tracked findings come first and then the oldest, so a later fault never takes the id of an earlier one. An id
+    // contains no time, because the start moves with the width of the cells (decision 0030).
     found.sort_by_key(|one| (one.finding.id().is_empty(), one.finding.since()));
     for place in 0..found.len() {
         let (earlier, [one, ..]) = found.split_at_mut(place) else { continue };
@@ -346,6 +364,7 @@ pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
 /// An episode that reaches the last cell is not over until it has been quiet for this long.
 const QUIET_MIN: Duration = Duration::from_secs(3 * 60);
 /// No episode is over until it has been quiet for this many times the interval between its cases.
+/// If cases arrive at random, a gap of eight mean intervals occurs about once in 3,000 gaps.
 const QUIET_CASES: u32 = 8;
 
 impl<'a> Inquiry<'a> {
@@ -406,6 +425,7 @@ impl<'a> Inquiry<'a> {
         self.cut_short = self.cut_short.into_iter().chain(cut_short).min();
         self.work = self.work.and(work);
         match cut_short {
+            // Damage is permanent. Rejecting the scan would suppress findings for as long as the part is in the range.
             None | Some(CutShort::Damaged) => true,
             Some(CutShort::Replaying | CutShort::Unreachable | CutShort::Memory | CutShort::Deadline) => false,
         }

@@ -12,6 +12,7 @@ const BURST_MAX: Duration = Duration::from_secs(3 * 60);
 /// A shorter pause is part of a burst.
 const PAUSE_MIN: Duration = Duration::from_secs(60);
 /// Bursts with a longer pause between them are separate findings.
+/// It also bounds how long a finding stays ongoing while the next burst is awaited.
 const PAUSE_MAX: Duration = Duration::from_secs(20 * 60);
 /// The log-likelihood ratio that a burst needs near a clear one. Few cells are tested, so less evidence is as reliable.
 const LIKELIER_NEARBY: f64 = 7.0;
@@ -69,6 +70,7 @@ impl Bursts {
 pub(super) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
     let between = |from: usize, until: usize| grid.time_of(until).since(grid.time_of(from));
     let calm = calm_of(cells);
+    // Group the suspicious cells into runs, across pauses that are too short to separate two bursts.
     let mut runs: Vec<Episode> = Vec::new();
     for (at, cell) in cells.iter().enumerate().filter(|(_, cell)| likelier(**cell, calm) >= LIKELIER_CELL) {
         match runs.last_mut().filter(|run| between(run.until, at) <= PAUSE_MIN) {
@@ -79,13 +81,17 @@ pub(super) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid)
     // A burst may straddle two cells.
     let is_short = |run: &Episode| run.until - run.from <= 2 || between(run.from, run.until) <= BURST_MAX;
     let mut bursts = Bursts::ONE;
+    // Sustained trouble is not a burst, and is not joined with its neighbours.
     if !runs.iter().filter(|run| run.meets(&episode)).all(is_short) {
         return (episode, bursts);
     }
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
+    // A single stray failure must not extend the episode, and a run in the first cell with data has no known start.
     runs.retain(|run| {
         run.from > begins && is_short(run) && run.within.bad > 1 && likelier(run.within, calm) >= LIKELIER_NEARBY
     });
+    // Work outwards from the episode in both directions, so that each pause is measured from the burst that was joined
+    // last.
     let earlier = runs.partition_point(|run| run.from < episode.from);
     for run in runs[..earlier].iter().rev().chain(&runs[earlier..]) {
         let pause = between(run.until, episode.from).max(between(episode.until, run.from));

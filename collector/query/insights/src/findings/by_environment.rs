@@ -38,19 +38,25 @@ pub fn findings(
     let known = Environments::of([sources.logs, sources.spans], window, guard);
     let open = sources.tracked.iter().filter(|incident| incident.closed.is_none());
     let watched: BTreeSet<&Environment> = open.filter_map(|incident| incident.environment.as_ref()).collect();
+    // Environments are separated only if some service runs in several. Otherwise a gateway without the attribute would
+    // be cut off from the services behind it (decision 0053). An open incident of one environment keeps them separated
+    // until it closes.
     let is_split = known.are_mixed() || !watched.is_empty();
     let mut wanted: Vec<&Environment> = match sources.spans.environment() {
         Some(environment) => vec![environment],
         None if is_split => Vec::from_iter(known.0.keys().chain(watched).collect::<BTreeSet<_>>()),
         None => return look(sources, request, guard),
     };
-    // All share one deadline.
+    // All environments share one deadline, so the primary one and production come first. Staging then cannot use up
+    // their time.
     wanted.sort_by_key(|&one| (Some(one) != known.primary(), !Environment::is_production(&one.0)));
     let mut all = FindingsResult { compared_from: window.start, ..FindingsResult::default() };
     for environment in wanted {
         let is_primary = known.primary().is_none_or(|primary| primary == environment);
         let is_own = |incident: &&TrackedIncident| match &incident.environment {
             Some(own) => own == environment,
+            // This incident was opened before the environments were separated. It follows its service, or else goes to
+            // the primary environment.
             None => match known.of_service(&incident.service).collect::<Vec<_>>()[..] {
                 [only] => only == environment,
                 _ => is_primary,

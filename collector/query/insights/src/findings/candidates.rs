@@ -19,6 +19,7 @@ const FAINT_EPISODES_MAX: usize = 8;
 /// The log-likelihood ratio that such a rise needs in a store with one operation.
 const LIKELIER_FAINT: f64 = 2.0;
 /// The same where spans are too many to read for a rise that is probably chance.
+/// On a million spans, following every faint rise scanned 64% more records, against 2% with this limit (decision 0030).
 const LIKELIER_FAINT_COSTLY: f64 = 8.0;
 /// Episodes and rises are also looked for among spans that take this many times as long as a slow one.
 const SLOWER: [i64; 2] = [4, 20];
@@ -32,6 +33,7 @@ const DOUBLED_SHARE_MIN: f64 = 0.1;
 const SLOW_SHARE_MIN: u64 = 50;
 /// A percentile must stay beyond the gate's margin for this long; twice as long if it grew by less than [`FELT_NANOS`].
 const MARGIN_LASTS: Duration = Duration::from_secs(60);
+/// A smaller growth of a percentile, in nanoseconds, is hardly noticeable to users.
 const FELT_NANOS: i64 = 50_000_000;
 /// A delay that has lasted only this long is followed too. It is a fault if its traces show the reason: a call that is repeated.
 const REPEATS_LAST: Duration = Duration::from_secs(30);
@@ -115,6 +117,8 @@ impl Search<'_> {
     /// True if the operation has an episode.
     fn failures(&mut self, operation: &Operation, course: &Course, cells: &[Cell]) -> bool {
         let mut found = self.episodes(cells, FAILED_SHARE_MIN);
+        // The scan statistic needs three times the usual share, which work that already fails often may never reach.
+        // For such work, a doubling that lasts is enough.
         if found.is_empty() {
             let shifted =
                 shift(cells.to_vec(), self.inquiry.range_from(), DOUBLED_SHARE_MIN, self.inquiry.likelier_min);
@@ -125,6 +129,7 @@ impl Search<'_> {
             found.extend(shifted.map(|(episode, _)| episode));
         }
         found.iter().for_each(|episode| _ = self.add(operation, course, *episode, Trouble::Failure));
+        // A smaller rise outside those episodes may be the fault of one tenant or instance.
         if let Some(episode) = rise(cells.to_vec(), &found, self.inquiry.range_from(), self.faint_min) {
             self.add(operation, course, episode, Trouble::Failure).is_faint = true;
         }
@@ -161,6 +166,7 @@ impl Search<'_> {
     }
 
     fn delays(&mut self, operation: &Operation, course: &Course) {
+        // First look for spans that take far longer than usual. The lowest threshold that shows an episode is used.
         let Some([p50, p90, p95]) = course.usual([50, 90, 95]) else { return };
         let (slow, mut found) = (slow_from(p95), Vec::new());
         let cells = course.slower_than(slow);
@@ -179,6 +185,7 @@ impl Search<'_> {
                 found.iter().for_each(|episode| _ = self.add(operation, course, *episode, Trouble::Delay(*slow)));
             }
         }
+        // Otherwise look for a moderate slowdown of the whole distribution, which makes no single span stand out.
         if found.is_empty()
             && operation.kind != model::SpanKind::Internal
             && let Some((slow, episode, is_brief)) = self.at_margin(course, [p50, p90])
@@ -186,6 +193,7 @@ impl Search<'_> {
             self.add(operation, course, episode, Trouble::Delay(slow)).is_brief = is_brief;
             found.extend((!is_brief).then_some(episode));
         }
+        // Finally keep the strongest faint rise, over all thresholds, outside the episodes that were found.
         let (range_from, least) = (self.inquiry.range_from(), self.faint_min);
         let rises =
             series.into_iter().filter_map(|(slow, cells)| Some((slow, rise(cells, &found, range_from, least)?)));

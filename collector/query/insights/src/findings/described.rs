@@ -23,6 +23,7 @@ const STRAY_GAP_CASES: u32 = 6;
 const STRAY_GAP_MIN: Duration = Duration::from_secs(10);
 
 /// A fault has ended only if it would have shown this often in the spans since.
+/// With fewer expected cases, a few good spans of rare work would pass for a recovery.
 const RECOVERED_CASES: f64 = 2.0;
 
 /// What is known about the spans of the examined time.
@@ -57,12 +58,15 @@ pub(super) fn measure_within(
     over: TimeRange,
 ) -> Result<Option<(Fault, Measured)>, QueryError> {
     let times = inquiry.times_of(episode);
+    // Cells give only rough times, so the exact ones come from the first and last bad span. This search covers the
+    // whole episode, since its last part may have no bad span.
     let last = sample(inquiry, Evidence { searched: Duration::MAX, ..evidence }, &fault.query, times, 1)?.pop();
     // It may have ended in the range's first cell, and yet before the range.
     let Some(last) = last.map(|record| record.position.time).filter(|last| *last >= inquiry.request.range.start) else {
         return Ok(None);
     };
-    // The first bad span is nearly always in the first cell.
+    // The first bad span is nearly always in the first cell. The search doubles its range until it has enough spans to
+    // tell strays from the real start.
     let (mut first, mut from, mut cells) = (Vec::new(), episode.from, 1);
     while first.len() <= STRAYS_MAX && from < episode.until {
         let part = inquiry.times_of(Episode { from, until: (from + cells).min(episode.until), ..episode });

@@ -14,8 +14,10 @@ use std::time::Duration;
 /// Most requests above the work that are kept.
 const REQUESTS_MAX: usize = 3;
 /// Episodes begin together if they are at most this far apart, or one cell.
+/// A longer time would merge two faults of one service that follow each other into one finding.
 const TOGETHER: Duration = Duration::from_secs(45);
 /// Operations whose thresholds differ by more than this factor are not counted with one query.
+/// A shared query uses the lower threshold, at which the normal spans of the slower operation might count as slow.
 const THRESHOLDS_APART: i64 = 4;
 
 /// Where traces led to.
@@ -92,11 +94,13 @@ pub(super) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
             by_callees.insert((own().count(), caller.clone()), clearest.clone());
         }
     }
+    // The service with the most slow calls is examined first.
     for ((_, caller), clearest) in by_callees.into_iter().rev() {
         let is_with = |draft: &Draft| is_slow_call(draft) && draft.begins_with(&clearest, grid);
         let is_out = |draft: &Draft| is_with(draft) && *draft.reporter() == *caller;
         let callees: BTreeSet<Box<str>> =
             drafts.iter().filter(|one| is_out(one)).map(|one| one.callee().into()).collect();
+        // If calls to this service are slow too, a draft already blames it, and its own slow calls are only dropped.
         let is_waited_for =
             drafts.iter().any(|draft| is_with(draft) && draft.caller.is_some() && draft.service == caller);
         // Two databases may be slow for one reason of their own.
@@ -266,6 +270,7 @@ impl Draft {
                 .zip(other.slow_nanos)
                 .is_some_and(|(one, next)| one.max(next) / THRESHOLDS_APART > one.min(next));
         let is_clearer = other.is_own && other.episode.likelier > self.episode.likelier;
+        // Where only one of the two drafts can be counted, keep the better source, or else the clearer episode.
         if (is_other_source && !is_best_source(self) && is_best_source(&other))
             || (!is_other_source && are_apart && is_clearer)
         {
@@ -291,10 +296,12 @@ impl Draft {
         if let Some((own, other)) = self.caller.as_mut().zip(other.caller) {
             own.is_refused |= other.is_refused;
         }
+        // Adding the other draft's operations would count the same requests twice, or against the wrong threshold.
         if is_other_source || are_apart {
             return;
         }
         self.operations.extend(other.operations);
+        // An episode that was only seen in a caller must not stretch one that was seen at the origin.
         if other.is_own || !self.is_own {
             self.bursts = self.bursts.or(other.bursts);
             self.has_failures |= other.has_failures;

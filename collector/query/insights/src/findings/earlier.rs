@@ -20,6 +20,7 @@ use std::time::Duration;
 /// A whole day, so that the daily course of the load does not count.
 const LOOKBACK: Duration = Duration::from_secs(24 * 3_600);
 /// The slice takes as long as this many spans do at present, within these bounds.
+/// A larger slice would slow down every check, since it is read even when nothing is wrong.
 const SLICE_SPANS: f64 = 16_000.0;
 const SLICE_MIN: Duration = Duration::from_secs(5);
 const SLICE_MAX: Duration = Duration::from_secs(20 * 60);
@@ -36,6 +37,8 @@ pub(super) fn lasting(
     is_known: &dyn Fn(&Operation) -> bool,
 ) -> Result<Vec<Found>, QueryError> {
     let (window, present) = (inquiry.window(), evidence.courses);
+    // The reference slice lies a day back, or at the oldest spans, and always before the examined time. If too little
+    // of it remains, there is no baseline.
     let start =
         oldest(sources.spans).max(window.end.saturating_sub(LOOKBACK).min(window.start.saturating_sub(SLICE_MAX)));
     let per_span = window.end.since(window.start).as_nanos() as f64 / present.spans.max(1) as f64;
@@ -45,6 +48,8 @@ pub(super) fn lasting(
         return Ok(Vec::new());
     }
     let then = inquiry.on_grid(Grid::over(slice), |inquiry| Courses::read(inquiry, sources.spans, slice))?;
+    // A cheap comparison comes first: the slice against the last quarter of the examined time, as far as that is in the
+    // range.
     let last = inquiry.grid.last_cell() + 1;
     let recent = (last - last.div_ceil(4)).max(inquiry.range_from().min(last - 1))..last;
     let is_worse = |now: &Course, then: &Course| {
@@ -62,6 +67,7 @@ pub(super) fn lasting(
     if worse.is_empty() {
         return Ok(Vec::new());
     }
+    // Run the ordinary detection again over all the time since the slice, for the operations that are worse.
     inquiry.on_grid(Grid::over_summaries(TimeRange { start, end: inquiry.grid.end() }), |inquiry| {
         let courses = &Courses::read(inquiry, sources.spans, inquiry.window())?;
         let mut candidates = candidates(inquiry, courses, &|operation| worse.contains(operation));

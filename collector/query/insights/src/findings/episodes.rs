@@ -24,8 +24,10 @@ pub(super) const LIKELIER: f64 = 12.0;
 /// as reliable.
 pub(super) const LIKELIER_CONFIRMING: f64 = 4.0;
 /// Fewer bad events are not an episode, whatever their share.
+/// Among otherwise flawless work, even one or two failures can have a high likelihood ratio.
 pub(super) const BAD_MIN: u64 = 3;
 /// The share of bad events within an episode is at least this many times that outside.
+/// In busy work even a slight change is statistically significant, so the likelihood ratio alone is not enough.
 const TIMES_MORE: f64 = 3.0;
 /// A cell next to an episode belongs to it when its share is this many times that outside: the first and the last
 /// moments of an episode seldom fill a cell.
@@ -35,6 +37,7 @@ const TAKEN_MAX: usize = 12;
 const EPISODES_MAX: usize = 4;
 /// A rise has at least this many bad events, and this many times the share outside.
 const RISE_BAD_MIN: u64 = 5;
+/// A fault of one attribute value is missed if it raises the bad events of its operation by less (decision 0030).
 const RISE_TIMES_MORE: f64 = 1.5;
 /// More evidence than this does not make a rise more interesting: busy work is never quite even.
 const RISE_LIKELIER_MAX: f64 = 24.0;
@@ -72,6 +75,7 @@ impl Grid {
         let width = WIDTHS.into_iter().map(|seconds| seconds * SECOND).find(|width| *width >= least);
         let day = 24 * 3_600 * SECOND;
         let width = width.unwrap_or_else(|| (least + day - 1) / day * day);
+        // The start is rounded up to a multiple of the width, so the first cell is never a partial one.
         Grid { start: (start + width - 1).div_euclid(width) * width, width, end }
     }
 
@@ -171,6 +175,8 @@ pub(super) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
         }
         is_one
     });
+    // Widening comes before the test of the start: an episode that then reaches the first cell with data has no
+    // baseline.
     found.iter_mut().for_each(|episode| episode.widen(cells, &calm));
     found.retain(|episode| episode.from > begins && episode.until > range_from);
     found.sort_by(|left, right| right.likelier.total_cmp(&left.likelier));
@@ -193,6 +199,8 @@ pub(super) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, l
         within.share() * without.all as f64 / (without.bad as f64).max(0.5)
     };
     let mut found = greatest_excess(&cells, total.share())?;
+    // The next threshold is the logarithmic mean of the shares inside and outside. A cell above it is likelier under
+    // the higher share than under the lower one.
     for _ in 0..3 {
         let times = Some(times_more(found.within)).filter(|times| *times > 1.0)?;
         found = greatest_excess(&cells, found.within.share() * (1.0 - 1.0 / times) / times.ln())?;
@@ -209,6 +217,8 @@ pub(super) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, l
 /// This is for shares that are high already, where good events are evidence too. A stretch like several earlier ones is usual.
 pub(super) fn shift(mut cells: Vec<Cell>, range_from: usize, share_min: f64, least: f64) -> Option<(Episode, Cell)> {
     let begins = cells.iter().position(|cell| cell.all > 0)?;
+    // Remove the clearest stretches one by one. Those that end before the range or have no baseline count as
+    // precedents, and two precedents make the behaviour usual.
     let mut of_range: Option<Episode> = None;
     let mut earlier = 0;
     for _ in 0..EPISODES_MAX {
@@ -232,6 +242,8 @@ fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
     let mut found = greatest_excess(cells, total.share().max(share_min * 0.9))?;
     for _ in 0..3 {
         let [high, low] = [found.within, total.without(found.within)].map(Cell::smoothed_share);
+        // The border is the share at which a cell is equally likely under the high and the low share. It is kept near
+        // the required minimum or above, so that slightly raised cells do not dilute the stretch.
         let (of_bad, of_good) = ((high / low).ln(), ((1.0 - low) / (1.0 - high)).ln());
         let border = Some(of_good / (of_bad + of_good)).filter(|_| high > low)?;
         found = greatest_excess(cells, border.max(share_min * 0.9))?;

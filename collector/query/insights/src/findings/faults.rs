@@ -28,11 +28,13 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// The places that faint rises lead to whose spans are compared by value.
+/// Most origins of faint rises whose spans are compared by value. Each costs samples of bad and good spans, and exact
+/// counts for the values that these suggest (decision 0030).
 const HINTS_MAX: usize = 4;
 /// A few failures that a fault causes elsewhere may begin this many cells after it.
 const ECHO_CELLS: usize = 6;
 /// Faults of single values replace that of the whole work if they have this share of its additional bad spans, in per cent.
+/// A lower share would blame one value while others suffer too. A higher one would report the same trouble twice.
 const EXPLAINED_SHARE: u64 = 70;
 /// Traces that are followed for an episode.
 const FOLLOWED_MAX: usize = 12;
@@ -42,7 +44,8 @@ const FOLLOWED_MIN: usize = 3;
 const FOLLOWED_IN_FULL: usize = 4;
 /// A delay that is over sooner is one pause, however many requests it hit.
 const DELAY_MIN: Duration = Duration::from_secs(10);
-/// The share of slow spans must grow by this factor.
+/// The share of slow spans must grow by this factor. A much higher one would miss slowdowns at the gate's margin, whose
+/// threshold many spans may pass in calm times too.
 const SLOW_TIMES_MORE: f64 = 1.4;
 
 /// The examples whose traces the sample lacks.
@@ -72,9 +75,12 @@ pub(super) fn faults(
     let grid = inquiry.grid;
     let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
         candidates.iter().partition(|candidate| candidate.is_faint);
+    // Follow the clear candidates to their origins. Bursts are joined only once the origin is known, so that two causes
+    // that hit one route stay apart (decision 0030). The longer episodes may then overlap, and are merged again.
     let mut drafts = merged(clear.into_iter().flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
     drafts.iter_mut().for_each(|draft| draft.add_recurrences(evidence.courses, grid));
     let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
+    // Follow the faint rises that these origins do not already account for.
     let faint = faint.into_iter().filter(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
     let mut hints = merged(faint.flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
     hints.retain(|hint| !drafts.iter().any(|draft| draft.is_same_trouble(hint, grid)));
@@ -82,6 +88,7 @@ pub(super) fn faults(
         found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
     inquiry.limit(&mut drafts);
+    // Count the spans of each origin exactly. A faint rise can only yield the fault of a single attribute value.
     let (mut faults, mut by_value) = (Vec::new(), Vec::new());
     for draft in &drafts {
         let (fault, of_values) = counted(inquiry, evidence, draft)?;
@@ -124,8 +131,11 @@ fn counted(
         return Ok((None, Vec::new()));
     };
     let (within, outside) = (measured.during.cell(), measured.outside());
+    // The exact counts must confirm the episode. An origin in the candidate's own operation was picked among many
+    // stretches of time, and needs the full evidence. An origin that traces led to is tested in one stretch, and needs
+    // less.
     let is_enough = match () {
-        // Stored spans say little here; the courses have counted what they stand for.
+        // The shares of stored spans are biased here. The operation's own time series has applied the sampling weights.
         () if fault.is_sampled_unevenly => draft.is_own,
         // A new operation was compared with its siblings, and bursts with the pauses between them.
         () if outside.all == 0 => within.bad >= BAD_MIN && (draft.has_failures || draft.is_own),
@@ -149,6 +159,8 @@ fn counted(
     if !is_enough || !lasts {
         return Ok((None, Vec::new()));
     }
+    // A fault of a small part of the work may belong to one tenant or instance. If such values account for most of the
+    // excess over the baseline, they are reported instead of the whole operation.
     let is_small = within.bad * 100 <= within.all * SHARE_MAX;
     let by_value = if is_small { faults_by_value(inquiry, evidence, draft)? } else { Vec::new() };
     let explained: u64 = by_value
@@ -207,6 +219,8 @@ impl Candidate {
 fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate) -> Vec<Draft> {
     let Evidence { sample, courses, .. } = evidence;
     let mut bad: Vec<usize> = candidate.bad_spans(inquiry, sample).collect();
+    // The scan statistic took each span as independent. Test the episode again with the bad spans of one trace as one
+    // observation, or a single stalled request with many queries would be a finding.
     let moments = observations(bad.iter().map(|at| (sample.spans[*at].trace(), sample.spans[*at].start)));
     let per_trace = (bad.len() as f64 / moments.max(1) as f64).max(1.0);
     let Candidate { episode, trouble, .. } = *candidate;
@@ -232,7 +246,8 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
     if bad.iter().any(|at| sample.spans[*at].end() < sample.settled) {
         bad.retain(|at| sample.spans[*at].end() < sample.settled);
     }
-    // Quick spans have no examples.
+    // Summaries keep no example traces of short spans. With no trace to follow, the delay is reported at the request
+    // itself.
     if bad.is_empty()
         && trouble != Trouble::Failure
         && candidate.examples.is_empty()
@@ -241,6 +256,7 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
     {
         return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft_of(&candidate.operations[0]) }];
     }
+    // Follow traces from across the episode. Each one is a vote for the origin that it leads to.
     let bad = spread(bad, FOLLOWED_MAX);
     let mut drafts: Vec<(Draft, usize)> = Vec::new();
     for draft in bad.iter().filter_map(|at| follower.follow(*at)) {
@@ -256,7 +272,9 @@ fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate
     let is_refused =
         |draft: &Draft| draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
     let most = drafts.iter().map(|(_, count)| *count).max().unwrap_or(0);
+    // An origin needs a third of the traces, and more than half as many as the leading origin.
     drafts.retain(|(draft, count)| (count * 3 >= bad.len() && count * 2 > most) || is_refused(draft));
+    // A brief delay may be noise, unless its traces show a repeated call as the reason.
     let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
     drafts.retain(|(draft, _)| !candidate.is_brief || repeats(draft));
     let mut drafts: Vec<Draft> = drafts.into_iter().map(|(draft, _)| draft).collect();
@@ -300,12 +318,14 @@ impl Follower<'_> {
             ..of_span(span)
         };
         match callee.filter(|callee| *callee != operation.service) {
+            // The trouble is between two services. The callee is blamed, but only the caller's spans can be counted.
             Some(callee) => {
                 let is_refused = is_failure && origin::is_refused(sample, span);
                 draft.passed_on_by.insert(0, operation.service.clone());
                 (draft.service, draft.caller) = (callee, Some(Caller { name: operation.service.clone(), is_refused }));
             }
             None if operation.is_request() && operation.proxy.is_none() => {}
+            // Any other call is named by the service that answered it, or else by the peer that its span names.
             None => {
                 let answering = sample.answers(span).pop().filter(|_| operation.is_outgoing());
                 let answering = answering
@@ -360,6 +380,8 @@ impl Follower<'_> {
         }
         let own = self.evidence.courses.of(operation).and_then(Course::slow_nanos);
         let usual = self.usual.nanos(operation).unwrap_or(0);
+        // An operation may have no threshold that this span reaches. The geometric mean of the usual duration and this
+        // one then separates them, and is at least a quarter of this one.
         let halfway = || rounded_up(whole((usual.max(nanos / 16) as f64 * nanos as f64).sqrt()).cast_signed());
         // A faint rise is told from the usual slow spans by the candidate's higher threshold.
         let inherited = Some(slow).filter(|slow| self.candidate.is_faint && *slow > usual * 2);

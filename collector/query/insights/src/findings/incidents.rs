@@ -16,8 +16,9 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 /// Findings begin together if they are at most this far apart. Rare requests and metrics show trouble late.
+/// A shorter time splits one outage into several incidents. A longer one hides a second fault inside the first.
 const TOGETHER: Duration = Duration::from_secs(150);
-/// A fault from which this share of the work fails is critical.
+/// A failure is critical when it affects at least this share of the spans. Below that it is a warning.
 const CRITICAL_SHARE: f64 = 0.05;
 /// Full CPU alone is worth a notification after this long: a process may need all of it to start.
 const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
@@ -177,9 +178,11 @@ impl Found {
     /// Whether it may be the reason for another finding.
     fn explains(&self, other: &Found) -> bool {
         let (own, others) = (&self.finding, &other.finding);
+        // A cause must overlap its effect, or end shortly before the effect begins.
         let overlap = !own.times().intersect(others.times()).is_empty()
             || own.until().is_some_and(|until| begin_together(until, others.since()));
-        // Memory fills long before anything fails.
+        // The two must also begin together, except that memory fills long before anything fails. High CPU or memory use
+        // is always treated as a cause, never as an effect.
         if !overlap
             || !(begin_together(own.since(), others.since()) || self.kind() == Some(FaultKind::Memory))
             || other.is_saturation()
@@ -189,33 +192,49 @@ impl Found {
         let is_same_service = own.service() == others.service();
         let passes_on =
             self.fault().is_some_and(|fault| fault.passed_on_by.iter().any(|service| **service == *others.service()));
+        // The pair is (cause, effect), and `None` is a log pattern. The first matching arm decides. Findings from
+        // metrics and findings of absent work have no traces, so the rules for their kinds come before the comparison
+        // of traces.
         match (self.kind(), other.kind()) {
+            // A saturated or unreachable instance explains any trouble of its service. That includes the slow calls
+            // that the service makes, although their findings may blame the callees.
             (Some(FaultKind::Cpu | FaultKind::Memory | FaultKind::Down), _) => {
                 is_same_service
                     || other
                         .fault()
                         .is_some_and(|fault| fault.kind == FaultKind::Delay && fault.reporter() == own.service())
             }
+            // A drop in traffic causes nothing, and trouble in spans or logs does not explain a failed scrape.
             (Some(FaultKind::Traffic), _) | (_, Some(FaultKind::Down)) => false,
+            // A backlog is named after its consumer group or queue, which may differ from the name of the service.
             (Some(FaultKind::Silence), Some(FaultKind::Backlog)) => {
                 is_same_service || reads_queue_of(self.fault(), other.fault())
             }
+            // A consumer that has resumed was only late, and the wait of its messages already reports that.
             (Some(FaultKind::Wait), Some(FaultKind::Silence)) => is_same_service && others.until().is_some(),
             (_, Some(FaultKind::Backlog)) => is_same_service || reads_queue_of(self.fault(), other.fault()),
+            // A backlog is an effect rather than a cause. A silence explains no fault other than a backlog.
             (Some(FaultKind::Backlog), _) | (Some(FaultKind::Silence), Some(_)) => false,
             (Some(FaultKind::Silence), None) => is_same_service,
+            // Calls that get no response are already attributed to the callee. Its silence is the same outage.
             (_, Some(FaultKind::Silence)) => {
                 is_same_service && self.fault().is_some_and(|fault| fault.caller.is_some())
             }
+            // An explained drop in traffic is left out, so a merely informational finding would hide a warning.
             (Some(FaultKind::Missing), Some(FaultKind::Traffic)) => false,
             (Some(_), Some(FaultKind::Traffic)) => is_same_service || passes_on,
-            // A warning may be logged in any request, for any reason.
+            // A warning may be logged in any request, for any reason. Sharing traces with a finding does not make it
+            // the cause, unless that finding is only a missing step.
             (None, _) if own.severity() == Severity::Info && other.kind() != Some(FaultKind::Missing) => false,
+            // Without traces to compare, a fault explains the log patterns of its own service, and the findings of the
+            // callers that it affects. A caller's finding about one of its own dependencies has another cause.
             _ if self.hits.is_empty() || other.hits.is_empty() => {
                 (passes_on && other.fault().is_none_or(|fault| fault.called.is_none()))
                     || (is_same_service && self.kind().is_some() && other.kind().is_none())
             }
             _ => {
+                // The cause must show in at least half of the effect's traces, and come first in most of those. Within
+                // one service the order is not tested, so two findings there may explain each other.
                 let shared = other.hits.iter().filter_map(|(trace, time)| Some((self.hits.get(trace)?, time)));
                 let (count, earlier) = shared
                     .fold((0, 0), |(count, earlier), (own, others)| (count + 1, earlier + usize::from(own <= others)));
@@ -231,6 +250,8 @@ impl Found {
 
     /// Whether two findings are one incident.
     fn is_with(&self, other: &Found) -> bool {
+        // Two findings may share a cause although neither explains the other: a fault and its part for one attribute
+        // value, several callers of one dependency, or one service as seen by different callers.
         let is_same_place = self.fault().zip(other.fault()).is_some_and(|(own, others)| {
             let is_same_callee = own.called.is_some() && own.called == others.called && own.service != others.service;
             let is_same_service = own.service == others.service && (own.caller.is_some() || others.caller.is_some());
@@ -256,11 +277,14 @@ fn reads_queue_of(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
 /// A finding keeps the incident that it has. Consequences that say nothing new are left out.
 pub(super) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> {
     let mut groups: Vec<Vec<Found>> = Vec::new();
+    // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
+    // each class, tracked findings come first, so that new findings meet the incidents that already exist.
     found.sort_by_key(|one| (one.is_symptom(), one.finding.incident().is_empty()));
     for one in found {
         let group = joined(one, &mut groups);
         groups.push(group);
     }
+    // Tracked incidents must keep their ids, so they come first. Only a new incident gets a suffix.
     groups.sort_by_key(|group| tracked_in(group).is_none());
     let mut all: Vec<(Incident, Vec<Finding>)> = Vec::new();
     for group in groups {
@@ -274,6 +298,7 @@ pub(super) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> 
         };
         all.push((incident, findings));
     }
+    // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
     let harm = |findings: &[Finding]| findings.iter().map(Finding::harm).sum::<f64>();
     let urgency = |incident: &Incident| (incident.until.is_some(), incident.severity != Severity::Critical);
     all.sort_by(|(one, own), (other, others)| {
@@ -293,13 +318,18 @@ fn joined(one: Found, groups: &mut Vec<Vec<Found>>) -> Vec<Found> {
     let shared = |group: &[Found]| {
         one.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
     };
+    // The order decides where a symptom goes, because it joins only the first matching group that has a fault. Its own
+    // tracked incident is tried first, then the groups that share the most traces with it.
     groups.sort_by_cached_key(|group| {
         (tracked_in(group) != Some(one.finding.incident()), std::cmp::Reverse(shared(group)))
     });
     let mut group = vec![one];
     for other in std::mem::take(groups) {
         let is_one = match (tracked_in(&group), tracked_in(&other)) {
+            // Tracked incidents are never merged or split: each is an alert that receivers already know by its id.
             (Some(own), Some(others)) => own == others,
+            // A framework logs the same line for every failed request. If that line could link two faults, one outage
+            // would absorb all the others, and they would never be notified.
             _ if group[0].is_symptom() && has_fault(&group) && has_fault(&other) => false,
             _ => other.iter().any(|known| known.is_with(&group[0])),
         };
@@ -310,13 +340,16 @@ fn joined(one: Found, groups: &mut Vec<Vec<Found>>) -> Vec<Found> {
 
 fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
     let id = tracked_in(&group).map(str::to_owned);
+    // Two findings that explain each other are both still candidates for the cause. When suspects are ranked, only a
+    // cause in another service or a saturated resource counts against a finding.
     let is_explained = |one: &Found, is_elsewhere: bool| {
         let is_far = |other: &Found| other.finding.service() != one.finding.service() || other.is_saturation();
         group.iter().any(|other| {
             !std::ptr::eq(one, other) && (!is_elsewhere || is_far(other)) && other.explains(one) && !one.explains(other)
         })
     };
-    // Of the findings that nothing explains, the one that says most is the first.
+    // Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
+    // other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
     let telling = |one: &Found| match one.kind() {
         Some(FaultKind::Cpu | FaultKind::Memory) => 0,
         Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
@@ -324,7 +357,9 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         None => 2,
         Some(_) => 1,
     };
+    // Find the consequences that add nothing to their cause.
     let is_redundant = |one: &Found| match one.kind() {
+        // A tracked finding stays in the result until its recovery is seen.
         _ if !one.finding.incident().is_empty() => false,
         Some(FaultKind::Missing) => {
             // Work that fails or is slow logs other lines than it did.
@@ -340,10 +375,12 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         }
         _ => false,
     };
+    // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
     let ranks: Vec<_> = group.iter().map(|one| (is_redundant(one), is_explained(one, true), telling(one))).collect();
     let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, one)| (rank, one.finding)).collect();
     ranked.sort_by(|(one, own), (other, others)| one.cmp(other).then(others.harm().total_cmp(&own.harm())));
     let service = Box::<str>::from(ranked[0].1.service());
+    // The affected services are collected before redundant findings are removed, so that theirs are still named.
     let mut affects: Vec<Box<str>> = Vec::new();
     for (_, finding) in &ranked {
         let passed_on_by = finding.fault().into_iter().flat_map(|fault| &fault.passed_on_by).map(|name| &**name);
@@ -353,8 +390,10 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
             }
         }
     }
+    // The first finding gives the incident its title, so it is kept even if it is redundant.
     let kept = ranked.into_iter().enumerate().filter(|(place, ((is_redundant, ..), _))| *place == 0 || !is_redundant);
     let mut findings: Vec<Finding> = kept.map(|(_, (_, finding))| finding).collect();
+    // The sort is stable: the suspect's findings move to the front, and the cause stays first.
     findings.sort_by_key(|finding| *finding.service() != *service);
     let since = findings.iter().map(Finding::since).min().unwrap_or(Timestamp::MIN);
     let id = id.unwrap_or_else(|| format!("{service}-{}", since.0.div_euclid(1_000_000_000)));
@@ -463,6 +502,8 @@ impl Finding {
         };
         let (during, before) = (&fault.during, &fault.before);
         let spans = during.figures.requests as f64;
+        // Only the excess over the baseline is harm: affected spans beyond the usual share, or requests that are
+        // missing from the usual rate.
         let additional =
             (during.affected as f64 - spans * before.affected as f64 / before.figures.requests.max(1) as f64).max(0.0);
         let seconds = |range: TimeRange| range.end.since(range.start).as_secs_f64().max(1.0);
@@ -471,6 +512,8 @@ impl Finding {
         match fault.kind {
             FaultKind::Failure => additional,
             FaultKind::Delay => {
+                // The bounds keep a small delay from counting as nothing, and a long timeout from outweighing more than
+                // three failures.
                 let added = during.figures.p95_nanos.unwrap_or(0) - before.figures.p95_nanos.unwrap_or(0);
                 additional * (added as f64 / 1e9).clamp(0.01, 3.0)
             }
@@ -480,6 +523,7 @@ impl Finding {
             FaultKind::Silence => lost,
             FaultKind::Traffic => lost / 10.0,
             FaultKind::Backlog => value,
+            // A target may send no spans at all, so each minute counts as at least ten requests.
             FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(seconds(fault.counted) / 6.0),
         }
     }

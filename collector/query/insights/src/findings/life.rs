@@ -17,12 +17,14 @@ use model::Environment;
 use std::time::Duration;
 
 /// Trouble that comes back within this time is the same incident.
+/// With a shorter time, a flapping fault would open a new incident each time, and never need the longer calm.
 const RECURRENCE: Duration = Duration::from_secs(30 * 60);
 /// Closed incidents are kept this long: longer than findings look back, so that a dismissed one is not found again.
 const CLOSED_KEPT: Duration = Duration::from_secs(48 * 3_600);
 /// Most open incidents of a tenant. A further one closes the oldest, but not one of production for one elsewhere.
 const OPEN_MAX: usize = 100;
 /// A sender whose spans have come late must be silent this many times as long.
+/// The factor applies to the earlier false silence, from its start until its incident closed.
 const LATE_TIMES: u32 = 3;
 /// Most closed incidents of a tenant; the oldest are forgotten.
 const CLOSED_MAX: usize = 100;
@@ -64,6 +66,7 @@ impl Watcher {
             let mut findings = result.findings_of(incident);
             findings.retain(|one| one.id() == incident.finding || is_tracked(one));
             findings.truncate(FINDINGS_MAX);
+            // The example record is not part of the stored form. Each check fetches it again.
             for finding in &mut findings {
                 if let Finding::Pattern(pattern) = finding {
                     pattern.record = None;
@@ -72,6 +75,8 @@ impl Watcher {
             let is_urgent = findings.iter().any(|one| is_urgent(one) && !may_be_late(one, &all, now));
             let mut seen = pending.iter().filter(|(environment, _)| *environment == incident.environment);
             let place = all.iter().position(|known| known.id == incident.id);
+            // An open incident is updated. Any other needs two consecutive checks, so that a blip or a late export
+            // notifies no one.
             if let Some(open) = place.map(|place| &mut all[place]).filter(|known| known.closed.is_none()) {
                 open.update(findings, now);
             } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|one| confirms(one, seen))) {
@@ -104,6 +109,7 @@ fn confirms(finding: &Finding, seen: &Finding) -> bool {
 
 /// Whether a silence is like an earlier one that turned out to be none, because the sender delivers in batches.
 fn may_be_late(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bool {
+    // Late spans fill the gap afterwards, so the earlier silence has ended up shorter than any that is reported.
     let was_late = |old: &Finding, closed: Timestamp| {
         let is_filled = old.until().is_some_and(|until| until.since(old.since()) < SILENCE_MIN);
         old.is_same_as(finding)
@@ -123,6 +129,8 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
                 .as_ref()
                 .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
         };
+        // The list is in the order of opening and the first minimum wins. So this picks the oldest incident outside
+        // production, or else the oldest of all. It is dismissed, so that the next check does not reopen it.
         let open = all.iter_mut().filter(|known| known.closed.is_none());
         match open.min_by_key(|known| serves_users(&known.environment)) {
             Some(oldest) if serves_users(&incident.environment) || !serves_users(&oldest.environment) => {
@@ -131,6 +139,8 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
             Some(_) | None => return,
         }
     }
+    // Trouble that returns has a new start, and may therefore have a new id. It is recognised by its findings, and
+    // takes over the earlier id.
     let has_come_back = |known: &TrackedIncident| {
         let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
         known.id == incident.id
@@ -172,6 +182,7 @@ impl TrackedIncident {
         let goes_on =
             findings.iter().chain(&missing).any(|one| is_urgent(one) || (one.until().is_none() && was_urgent(one)));
         let ongoing = findings.iter().filter(|one| one.until().is_none());
+        // The severity never falls while the incident is open, since each change is sent as a new alert.
         self.severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
         findings.extend(missing);
         self.findings = findings;

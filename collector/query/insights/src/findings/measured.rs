@@ -57,6 +57,8 @@ pub(super) fn measure(
     during: TimeRange,
     mut over: TimeRange,
 ) -> Result<Option<Measured>, QueryError> {
+    // Summaries count failures and durations, but know neither status codes nor exception types. Those faults need a
+    // second count with their own query, which reads spans.
     let has_own_query = fault.kind == FaultKind::Refusals || fault.detail_of(DetailKind::Exception).is_some();
     let all = inquiry.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
     if has_own_query || !all.is_some_and(|tables| tables.can_answer()) {
@@ -88,6 +90,7 @@ pub(super) fn measure(
             | FaultKind::Cpu
             | FaultKind::Memory => side.spans,
         };
+        // A request that fails for another reason may never reach the faulty step, so it is no evidence of recovery.
         side.masked = side.failed.saturating_sub(if fault.kind == FaultKind::Failure { side.affected } else { 0 });
         side.failed = if fault.kind == FaultKind::Failure { side.affected } else { side.failed };
     }
@@ -215,6 +218,8 @@ impl Counting {
             }
         }
         let counted = counts.map_or(0, |(counts, _)| counts.records());
+        // A summary can stand in for its spans only if they all lie on one side of the fault's start and end. Other
+        // pieces are read span by span, so that the counts equal those of a search.
         let accept = |piece: &SummarizedPiece| {
             let (times, shared) = (piece.times(), piece.times().intersect(self.during));
             let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;

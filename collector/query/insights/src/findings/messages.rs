@@ -86,6 +86,7 @@ pub(super) fn new_patterns(
     course: &Course,
     traces: &Sample,
 ) -> Result<Vec<Found>, QueryError> {
+    // Count warnings and errors by service and shape, and join similar shapes into patterns.
     let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
     let (grid, logged) = (inquiry.grid, &course.logged);
     let grouping =
@@ -107,6 +108,8 @@ pub(super) fn new_patterns(
     let troubles: u64 = joined.iter().flat_map(|(_, all)| all).map(|pattern| pattern.all.count()).sum();
     let watched = if troubles >= logged.records { &course.heard[..] } else { &logged.cells[..] };
     let without_records: Vec<Cell> = watched.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
+    // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
+    // may keep.
     let mut fresh: Vec<Candidate<'_>> = Vec::new();
     for (service, all, pattern) in
         joined.iter().flat_map(|(service, all)| all.iter().map(move |one| (service, all, one)))
@@ -133,6 +136,8 @@ pub(super) fn new_patterns(
             }
         }
     }
+    // Records are read only for the clearest episodes, and each search is limited to a time that depends on the log
+    // rate.
     fresh.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     inquiry.limit(&mut fresh);
     let cell_width = grid.time_of(1).since(grid.time_of(0));
@@ -195,9 +200,13 @@ fn described(
     let moments = (moments as f64 * records as f64 / those.len().max(1) as f64).min(records as f64);
     let is_error = those.iter().any(|record| record.severity.level() >= Some(Level::Error));
     let least = if before == 0 && is_error { LIKELIER_NEW } else { inquiry.likelier_min };
+    // The evidence is scaled from records to independent observations, so that one request that logs many lines is no
+    // finding.
     if moments < BAD_MIN as f64 || episode.likelier * moments / (records as f64) < least {
         return Ok(None);
     }
+    // A finding's numbers must equal the results of its query. If the query may match other records than the pattern's,
+    // count with the query.
     if !is_exact {
         let mut count = |range| count_matches(inquiry, logs.snapshot, &query, range);
         let Some((during, earlier)) = count(counted)?.zip(count(baseline)?) else { return Ok(None) };
@@ -246,6 +255,8 @@ fn sample(
         let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
         texts.iter().all(|text| shape.contains(&text.to_lowercase()))
     };
+    // The query searches for the fixed words of the pattern, which other patterns may contain too. Such a pattern is
+    // excluded by its own words, unless that would also exclude records of this one.
     let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
     let similar: Vec<&JoinedPattern> =
         others.filter(|other| other.shapes.iter().any(|(shape, _)| has_all(shape, &texts))).collect();
@@ -283,6 +294,7 @@ fn sample(
         }
         found.is_exact = false;
     }
+    // The service's other records, from before and during the episode, show which values set the pattern apart.
     let [before, during] = [before, during].map(|range| end_of(range, logs.searched.saturating_mul(2)));
     found.others = fetch(&of_service, before, SAMPLE_RECORDS)?.1;
     found.others.extend(fetch(&format!("{of_service} NOT ({})", of_texts("body", &texts)), during, DURING_RECORDS)?.1);

@@ -41,6 +41,8 @@ pub(super) fn add(
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
     for group in groups.into_iter().take(GROUPS_MAX) {
+        // The first scan does not collect the names of failed operations. They are read only for a new group that spans
+        // report.
         let mut again = ExceptionsResult::default();
         if group.spans_query.is_some() {
             let own = ExceptionsRequest { service: Some(group.service.clone()), ..request };
@@ -54,7 +56,7 @@ pub(super) fn add(
         let finding = match (&group.logs_query, &group.spans_query) {
             (_, Some(query)) if !group.failed_operations.is_empty() => of_spans(inquiry, evidence, group, query)?,
             (Some(query), _) => of_logs(inquiry, sources, group, query)?,
-            // It was caught, and nobody found it worth a log line.
+            // The exception was caught and not logged, which is no finding.
             (None, _) => None,
         };
         let hits = group.occurrences.iter().filter(|(_, trace)| *trace != 0).map(|(time, trace)| (*trace, time.0));
@@ -73,6 +75,8 @@ fn shows(known: &Found, group: &ExceptionGroup) -> bool {
     let names = known.fault().and_then(|fault| fault.detail_of(DetailKind::Exception)).map(|detail| &detail.names);
     let is_of_type = names.is_some_and(|names| names.iter().any(|name| short_type(name) == short_type(&group.kind)));
     let hits = group.occurrences.iter().filter(|(_, trace)| known.hits_trace(*trace)).count();
+    // A finding covers the group if it hits most of its traces. A sample may lack those traces, so a finding in the
+    // same service also counts if it names the exception type or began with the group.
     hits * 2 > group.occurrences.len()
         || (is_there
             && finding.times().end >= group.first
@@ -94,7 +98,8 @@ fn of_spans(
 ) -> Result<Option<Finding>, QueryError> {
     let names = one_of("name", group.failed_operations.iter().map(|name| &**name));
     let query = format!("{query} {names} status:error");
-    // A span begins before its exception.
+    // The start comes from the spans, because a span begins before its exception. A much earlier match shows that the
+    // group is not new: the scan for groups may have covered only the latest spans.
     let Some((_, times)) = count_matches(inquiry, evidence.spans, &query, inquiry.window())? else { return Ok(None) };
     let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
         return Ok(None);

@@ -163,6 +163,7 @@ impl Courses {
             .extend((names.len() <= NAMES_MAX && !names.contains("")).then(|| one_of("name", names.iter().copied())));
         conditions.extend(first.proxy.map(|role| equals(PROXY_ROLE_KEY, role.name())));
         let others = || self.of_service(&first.service).map(|(operation, _)| operation);
+        // A sidecar reports under the name of its service, so its spans would count each request twice.
         if first.proxy.is_none() && others().any(|other| other.proxy.is_some()) {
             conditions.push(format!("NOT {PROXY_ROLE_KEY}:*"));
         }
@@ -240,6 +241,8 @@ impl Course {
         let total: u64 = self.cells.values().map(|spans| spans.all.spans).sum();
         let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
         let (mut block, mut so_far, mut usual) = (Slot::default(), [const { Vec::new() }; N], [i64::MAX; N]);
+        // Cells are pooled into blocks with enough spans for a percentile. After each block, take the lower quartile of
+        // the blocks so far. The lowest of these is the result, so later slow blocks cannot raise it.
         for spans in self.cells.values() {
             block.absorb(&spans.all);
             if block.spans < block_spans {

@@ -32,6 +32,8 @@ impl Origin {
 ///
 /// `is_unusual` tells whether work failed more than at other times: work that always fails is not a cause.
 pub(super) fn of_failure(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
+    // Descend to the deepest unusual failure. Then step back up from a driver's step, a duplicate span or a proxy's
+    // attempt to the span that stands for the whole call.
     let deeper = |at: &usize| failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)));
     let deepest = std::iter::successors(Some(from), deeper).take(DEPTH_MAX).last().unwrap_or(from);
     let at = counted(sample, call_of_step(sample, deepest));
@@ -51,6 +53,7 @@ fn failed_below(sample: &Sample, at: usize) -> Vec<usize> {
     // A driver's steps within a call say less than the call.
     let is_call = sample.operation(at).is_outgoing();
     let mut failed: Vec<usize> = below.filter(|child| !(is_call && is_layer(sample, *child, at))).collect();
+    // A duplicate span without children is a dead end, so it is tried after the span that leads to the callee.
     let is_copy = |child: usize| sample.operation(child).is_duplicate && sample.children(child).next().is_none();
     failed.sort_by_key(|child| (is_copy(*child), std::cmp::Reverse(sample.spans[*child].end())));
     failed
@@ -137,7 +140,8 @@ fn hit_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
     for above in sample.ancestors(from) {
         let is_hit = match trouble {
             Trouble::Failure => sample.class(above).is_error,
-            // Much of it was spent waiting for this.
+            // An ancestor waited if the slow span accounts for more than a quarter of its duration. A child in the same
+            // service that takes over twice as long as its parent ran in the background.
             Trouble::Delay(_) => {
                 let (outer, inner) = (sample.spans[above].nanos, sample.spans[from].nanos);
                 let outlives = sample.is_one_service(above, below) && sample.spans[below].nanos / 2 > outer;

@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The share of requests from which a new exception is reported, and that for client errors.
 const EXCEPTION_SHARE_MIN: f64 = 0.01;
+/// Client errors are part of normal traffic, so they need a far higher share.
 const REFUSED_SHARE_MIN: f64 = 0.2;
 /// An outcome is this many times as frequent as before.
 const TIMES_MORE: f64 = 3.0;
@@ -43,6 +44,7 @@ pub(super) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut
     let sample = evidence.sample;
     let mut candidates = candidates(inquiry, sample);
     candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    // A candidate is related to a plain failure finding that covers one of its operations at the same time.
     let fails = |one: &Found, candidate: &Candidate<'_>| {
         let Some(fault) = one.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none()) else {
             return false;
@@ -67,6 +69,8 @@ pub(super) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut
             !sample.is_complete || fault.only.is_some() || fault.episodes > 1 || (is_alone && was_calm)
         })
     };
+    // A failure finding is also kept if it names a value, comes in bursts, or has a single exception after a calm
+    // baseline. Its related candidates are then skipped.
     let plain: Vec<bool> = found.iter().map(is_plain).collect();
     let related: Vec<Vec<usize>> = candidates
         .iter()
@@ -84,6 +88,7 @@ pub(super) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut
         found
             .push(Found::of_spans(fault, sample, &operations, &|at| outcome_of(sample, at) == Some(candidate.outcome)));
     }
+    // Removal runs from the highest index down, so that the remaining indexes stay valid.
     replaced.into_iter().rev().for_each(|at| _ = found.remove(at));
     Ok(())
 }
@@ -98,6 +103,8 @@ fn outcome_of(sample: &Sample, at: usize) -> Option<Outcome> {
 }
 
 fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a>> {
+    // Build a time series for each operation and outcome. Only slices count, because example traces were chosen for
+    // being bad. A trace counts once in each cell.
     let mut by_outcome: BTreeMap<(&str, Outcome), Series<'_>> = BTreeMap::new();
     for operation in sample.operations.iter().filter(|operation| operation.is_request()) {
         let spans = sample.spans_of(operation, inquiry.window()).iter().filter(|at| sample.spans[**at].is_in_slice);
@@ -116,6 +123,8 @@ fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a
         }
     }
     let candidate = |((_, outcome), mut series): ((&str, Outcome), Series<'a>)| {
+        // A service and its sidecar report the same requests, so only one source counts: the service, if it is among
+        // them.
         let proxy = series.iter().map(|(operation, _)| operation.proxy).min()?;
         // Unknown paths are always refused, so more of them are only more traffic.
         series
@@ -189,6 +198,8 @@ fn counted(
     } else {
         candidate.episode.from
     };
+    // The sample says nothing about the time after its last slice, so an episode that covers that slice is counted to
+    // the end.
     let reaches_end = sample.slices.last().is_some_and(|slice| slice.end <= times.end);
     let until = if reaches_end { inquiry.grid.last_cell() + 1 } else { candidate.episode.until };
     let (episode, window) = (Episode { from, until, ..candidate.episode }, inquiry.window());
@@ -196,6 +207,7 @@ fn counted(
         return Ok(None);
     };
     let (within, before) = (measured.during.cell(), measured.before.cell());
+    // The sample has already passed the full test. The exact counts only confirm it, and need half the usual evidence.
     let is_clear = within.bad >= BAD_MIN
         && within.share() >= TIMES_MORE * before.share()
         && shifted(within, before) >= LIKELIER / 2.0;

@@ -67,8 +67,10 @@ const CPU_SHARE_MIN: f64 = 0.5;
 const CPU_TIMES_MORE: f64 = 3.0;
 /// CPU and memory are a finding from this share, if they have grown by this factor.
 pub(super) const FULL_SHARE: f64 = 0.9;
+/// Without the growth, a cache that always fills its limit would be reported.
 const FULL_TIMES_MORE: f64 = 1.25;
 /// A backlog has at least this many messages more than usual, and lasts this long.
+/// A queue is usually empty, so twice its usual depth alone would be reached by a single message.
 const BACKLOG_MIN: f64 = 10.0;
 const BACKLOG_LASTS: Duration = Duration::from_secs(45);
 /// A target is down for this long: one failed scrape is none.
@@ -179,6 +181,7 @@ impl Readings {
                 .unwrap_or(&reading)
                 .usual()
         };
+        // A target counts as replaced if its series has ended while another target of its job is still up.
         let mut last_up: HashMap<&str, i64> = HashMap::new();
         for reading in self.0.iter().filter(|one| one.kind == FaultKind::Down) {
             if let Some((time_ms, _)) = reading.points.last().filter(|(_, value)| *value > 0.0) {
@@ -189,6 +192,8 @@ impl Readings {
             reading.kind == FaultKind::Down
                 && last_up.get(&*reading.service) > reading.points.last().map(|(time_ms, _)| time_ms)
         };
+        // Merge the instances of a service. An ongoing fault wins over an ended one, then the higher value. The other
+        // instances are only named.
         let mut by_place: BTreeMap<(&str, String), Fault> = BTreeMap::new();
         for mut fault in
             self.0.iter().filter_map(|reading| reading.fault(inquiry, usual_of(reading)?, is_replaced(reading)))
@@ -214,6 +219,7 @@ impl Readings {
                 inquiry.has_more = true;
                 continue;
             }
+            // Attach the service's requests, so that the finding has span statistics for its time.
             let requests = evidence.courses.requests_of(&fault.service).into_iter();
             let nameless: Vec<_> = requests
                 .map(|one| super::operations::Operation { name: "".into(), peer: None, ..one.clone() })
@@ -285,6 +291,8 @@ impl Reading {
     /// Its latest run of bad values, if that reaches into the range.
     fn fault(&self, inquiry: &Inquiry<'_>, usual: f64, is_replaced: bool) -> Option<Fault> {
         let (kind, points) = (self.kind, &self.points);
+        // Start from the latest value above the high threshold, and extend the run both ways while values stay raised.
+        // A backlog is traced further back, to where it began to grow.
         let last = points.iter().rposition(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
         let is_raised = |value: f64| {
             if kind == FaultKind::Backlog { value > usual * 1.5 } else { is_bad(kind, value, usual, Bar::Low) }
@@ -306,6 +314,7 @@ impl Reading {
                 let first = run.iter().find(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
                 !recurs && Timestamp::from_millis(top.0).since(Timestamp::from_millis(first.0)) >= BACKLOG_LASTS
             }
+            // Memory that fills again and again is a leak with restarts, not a scheduled job.
             _ => !recurs || kind == FaultKind::Memory,
         };
         // A backlog grows from some moment between two values.
@@ -317,6 +326,8 @@ impl Reading {
         // replaced is not missed.
         let is_gone = (matches!(kind, FaultKind::Cpu | FaultKind::Memory) || is_replaced)
             && inquiry.request.range.end.since(end) > Duration::from_secs(120);
+        // A series that is bad from its first value has no known start, unless it is a new instance that was compared
+        // with an older one.
         let is_seen_to_begin = from > 0 || (self.usual() != Some(usual));
         (is_fault && is_seen_to_begin && end >= inquiry.request.range.start).then(|| Fault {
             called: queue,
@@ -349,6 +360,8 @@ impl Reader<'_> {
             let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
             all
         };
+        // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
+        // adds the value at the end of the range.
         let mut all = evaluate(first_ms.div_euclid(step_ms) * step_ms);
         let latest = if all.is_empty() || last_ms % step_ms == 0 { Vec::new() } else { evaluate(last_ms) };
         let latest: HashMap<LabelSet, f64> =
@@ -386,6 +399,8 @@ impl Reader<'_> {
         for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages) } {
             let (instance, container) = instance_of(&usage.labels);
             let own = by_instance.get(&instance).into_iter().flatten();
+            // A limit applies if it is for the same container, or if either series names no container. Of several
+            // limits the highest is used, so that the share is not overstated.
             let own = own.filter(|limit| {
                 [container.as_str(), ""].contains(&instance_of(&limit.labels).1.as_str()) || container.is_empty()
             });

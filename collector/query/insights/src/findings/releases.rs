@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 const VERSION: &str = "service.version";
 /// Within this many cells from the start, every running version has sent something; one that appears later is new.
+/// A version first seen before that is not reported, so a deployment in those cells is missed.
 const SOON: usize = CELLS / 10;
 
 /// A version that was seen for the first time.

@@ -86,6 +86,7 @@ impl Sample {
         wanted: &[usize],
     ) -> Result<Sample, QueryError> {
         let settled = inquiry.guard.now().saturating_sub(SETTLE);
+        // A complete read may take at most a quarter of the free query memory.
         let affordable = inquiry.guard.free_bytes() / (4 * spans::SPAN_BYTES);
         let is_complete = courses.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
         let slices = match is_complete {
@@ -148,6 +149,8 @@ impl Sample {
             let all = self.by_operation[operation].iter().copied();
             let (late, early): (Vec<usize>, Vec<usize>) = all.partition(|at| self.spans[*at].start >= recent.0);
             let orphans: Vec<usize> = late.iter().copied().filter(|at| self.producer(*at).is_none()).collect();
+            // A consumer whose earlier messages had no producer either is probably not linked to one, and is not worth
+            // a search.
             let were_paired = early.iter().any(|at| self.producer(*at).is_some());
             (were_paired && orphans.len() * 2 > late.len()).then(|| spread(orphans, PRODUCERS_MAX))
         };
@@ -186,6 +189,8 @@ impl Sample {
                 span.is_in_slice = slice.is_some();
                 span.is_whole = slice.is_none_or(|slice| span.end() <= slice.end.0 || self.is_complete);
                 let next = u32::try_from(self.spans.len()).expect("the sample is limited");
+                // An example's trace may repeat spans of a slice. The first copy is kept, so it still counts for rates,
+                // and becomes whole.
                 match span.key.map_or(next, |key| *self.by_key.entry(key).or_insert(next)) {
                     known if known < next => self.spans[known as usize].is_whole |= span.is_whole,
                     _ => self.spans.push(span),
@@ -246,6 +251,7 @@ fn slices(
     let mut counts = [0u64; CELLS];
     courses.all.values().flat_map(|course| course.counts()).for_each(|(cell, _, stored)| counts[cell] += stored);
     let (grid, end) = (inquiry.grid, inquiry.grid.end().min(settled));
+    // Distances count only cells with spans, so that no slice is wasted on a gap in the data.
     let busy: Vec<usize> = (0..CELLS).filter(|cell| counts[*cell] > 0 && grid.time_of(*cell) < end).collect();
     let per_span = 1.0 + log_records as f64 / 2.0 / courses.spans.max(1) as f64;
     let spaced = SLICE_DISTANCES.iter().filter_map(|distance| busy.get(busy.len().saturating_sub(distance + 1)));

@@ -42,6 +42,8 @@ pub(super) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
         let have_it = those.iter().filter(|record| record.attribute(key) == Some(value)).count();
         let other_values: Vec<&Value> = others.iter().filter_map(|record| record.attribute(key)).collect();
         let have_another = other_values.iter().filter(|other| **other != value).count();
+        // Records that lack the attribute are not counted as different. Otherwise every attribute that only failures
+        // have, such as an error type, would be named.
         if have_it * 100 >= those.len() * HAVE_IT
             && have_another > 0
             && have_another * 100 >= other_values.len() * HAVE_ANOTHER

@@ -18,6 +18,7 @@ use std::time::Duration;
 /// The share of requests that had a step before,
 const USUAL_MIN: f64 = 0.5;
 /// and the part of that share below which it is missing.
+/// A higher value would report small changes in the mix of requests, such as in the hit rate of a cache.
 const PART_MAX: f64 = 0.7;
 /// Most steps that a finding names.
 const NAMED_MAX: usize = 3;
@@ -71,6 +72,8 @@ pub(super) fn missing(
             by_service.entry(service).or_default().push(missing);
         }
     }
+    // Each service gets one finding. A removed call takes its log lines and inner spans with it, and these are one
+    // change.
     let mut services: Vec<Vec<Missing>> = by_service.into_values().collect();
     services
         .iter_mut()
@@ -189,6 +192,8 @@ fn steps_of_requests(inquiry: &Inquiry<'_>, sample: &Sample) -> (Vec<Request>, V
         let mut by_trace: HashMap<u64, usize, basics::TextHash> = HashMap::default();
         for at in sample.spans_of(of, inquiry.window()).iter().copied() {
             let span = &sample.spans[at];
+            // A failed or refused request stops early anyway. A request that was only partly read, or whose spans may
+            // still be arriving, would seem to lack steps.
             let has_succeeded =
                 !sample.class(at).is_error && !span.status.is_some_and(|status| status.is_client_error());
             let is_counted = has_succeeded && span.is_in_slice && span.is_whole && span.end() < sample.settled;

@@ -23,10 +23,13 @@ pub(super) const SILENCE_MIN: Duration = Duration::from_secs(60);
 /// The shortest drop in traffic.
 const DROP_MIN: Duration = Duration::from_secs(90);
 /// Work must have been steady for this long before.
+/// With a shorter time, a job that runs briefly would be reported as silent when it finishes.
 const STEADY_MIN: Duration = Duration::from_secs(2 * 60);
 /// A drop leaves at most this part of the traffic.
+/// A higher share would report ordinary changes in load.
 const DROP_PART_MAX: f64 = 0.4;
 /// A silence is this many times as long as the usual pauses.
+/// An earlier pause that comes within this factor counts as a precedent.
 const PAUSES_TIMES: f64 = 3.0;
 /// Requests that are looked at to learn who sends them.
 const SENDERS_SAMPLED: usize = 50;
@@ -57,6 +60,7 @@ pub(super) fn stops(
     let services: BTreeSet<&str> = evidence.courses.all.keys().map(|operation| &*operation.service).collect();
     let mut found = Vec::new();
     for service in services.into_iter().filter(|service| *service != OWN_SERVICE) {
+        // Each queue is examined separately, because a consumer may hang while its service still handles other work.
         let mut groups: BTreeMap<(SpanKind, Option<&Peer>), Vec<&Operation>> = BTreeMap::new();
         for operation in evidence.courses.requests_of(service) {
             let queue = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::Queue);
@@ -135,6 +139,8 @@ impl<'a> Work<'a> {
         };
         let senders: Vec<&Operation> =
             looked_at.iter().filter_map(sender_of).map(|at| sample.operation(origin::counted(sample, at))).collect();
+        // If most of the work has a traced sender, those senders are the reference. A consumer whose traces are not
+        // linked to their producers is compared with everything that is sent to its queue.
         if senders.len() * 2 > looked_at.len() {
             self.senders = senders.into_iter().collect();
         } else if self.operations[0].kind == SpanKind::Consumer && queue.is_some() {
@@ -166,6 +172,8 @@ impl<'a> Work<'a> {
     /// The latest cells of the range without any of it, although much was to be expected.
     fn silence(&self, inquiry: &Inquiry<'_>, end: usize) -> Option<Range<usize>> {
         let pauses: Vec<Range<usize>> = runs(self.begins.min(end)..end, |cell| self.counts[cell] == 0.0).collect();
+        // Pauses are measured in units of the reference: calls that were sent, or seconds in which data arrived. If n
+        // requests were expected, none arrive by chance with probability e^-n, so n is the log-likelihood ratio.
         let is_silence = |(place, pause): &(usize, &Range<usize>)| {
             let (missed, before) = (total(&self.reference, (*pause).clone()), self.begins..pause.start);
             let earlier = pauses[..*place].iter().map(|other| total(&self.reference, other.clone()));
@@ -184,6 +192,9 @@ impl<'a> Work<'a> {
 
     /// The cell from which far less has arrived from outside than at any time before.
     fn drop(&self, inquiry: &Inquiry<'_>, end: usize) -> Option<usize> {
+        // Try each cell as the start of a drop that lasts until the end, and keep the one with the highest Poisson
+        // log-likelihood ratio. Work with traced senders is skipped, since its drop shows at the service where the
+        // traffic enters.
         let mut best: Option<(f64, usize)> = None;
         let (mut seen, mut seconds, usual) = (0.0, 0.0, self.ratio(self.begins.min(end)..end));
         for from in (self.begins + 1..end).rev().filter(|_| self.senders.is_empty()) {
@@ -198,7 +209,8 @@ impl<'a> Work<'a> {
             }
         }
         let (_, from) = best.filter(|(likelier, _)| *likelier >= 2.0 * inquiry.likelier_min)?;
-        // The end of a peak is no drop, and neither is the slow ebb of an evening.
+        // The end of a peak is no drop, and neither is a gradual decline in the evening. Every earlier period of
+        // comparable length must have had clearly more traffic.
         let length = (end - from).min((from - self.begins) / 3).max(1);
         let earlier = (self.begins + 1..from)
             .rev()
@@ -236,11 +248,14 @@ fn silent(
     cells: Range<usize>,
     seconds_heard: &[f64; CELLS],
 ) -> Result<Option<Fault>, QueryError> {
+    // With trace sampling, far fewer spans are stored than requests are handled. Only the absence of stored spans is
+    // evidence.
     let expected = total(&work.reference, cells.clone()) * work.ratio(work.begins..cells.start);
     if expected * work.stored_share(evidence) < inquiry.likelier_min {
         return Ok(None);
     }
     let mut fault = work.fault(evidence, FaultKind::Silence, Timestamp::MIN);
+    // Narrow the cells down to the exact time between the last request and the next one.
     let cell =
         |from: usize| inquiry.times_of(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 });
     let (before, after) = (cell(cells.start - 1), cell(cells.end));
@@ -251,7 +266,8 @@ fn silent(
             count_matches(inquiry, evidence.spans, &fault.query, after)?.and_then(|(_, times)| times.first().copied());
         fault.until = Some(Timestamp(next.unwrap_or(after.start).0 - 1));
     }
-    // A span arrives when it has ended.
+    // A span is exported only when it has ended, so slow work must be silent for longer. Time in which the collector
+    // received nothing does not count either, because exporters back off after such an outage.
     let courses = work.operations.iter().filter_map(|operation| evidence.courses.of(operation));
     let longest =
         courses.filter_map(|course| course.percentile(0..cells.start, 95)).map(|(nanos, _)| nanos).max().unwrap_or(0);
@@ -261,6 +277,7 @@ fn silent(
     if times.end.since(times.start) < SILENCE_MIN + unheard + 2 * Duration::from_nanos(longest.unsigned_abs()) {
         return Ok(None);
     }
+    // Count what was sent to the service meanwhile. Each query can describe only one sender's spans of one kind.
     let mut by_sender: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
     work.senders.iter().for_each(|one| by_sender.entry((&one.service, one.proxy, one.kind)).or_default().push(one));
     let queries: Vec<String> =

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, HashMap};
 /// Spans of an operation from which its usual own time is taken.
 const USUAL_SPANS: usize = 15;
 /// A place, or all places together, must explain this part of the additional time.
+/// A higher share would lose origins in incomplete traces. A lower one would blame ordinary jitter.
 const EXPLAINED_MIN: f64 = 0.4;
 /// A call is repeated if a request makes it at least this often, and this many times as often as usual.
 const REPEATS_MIN: usize = 5;
@@ -78,6 +79,8 @@ pub(super) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
     let enough = additional as f64 * EXPLAINED_MIN;
     let members: Vec<(usize, i64)> =
         waited_for(sample, slow).into_iter().map(|at| (at, sample.own_nanos(at))).collect();
+    // Repeated calls are tested first. Each of them takes its usual time, so the comparison of self times would find
+    // nothing.
     if let Some(origin) = repeated(usual, slow, &members, enough) {
         return Some(origin);
     }
@@ -91,6 +94,7 @@ pub(super) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
             (*sum, *most) = (sum.saturating_add(more), (more, at).max(*most));
         }
     }
+    // If self times have hardly grown, the request only took a path that is always slow.
     if places.values().map(|(sum, _)| *sum as f64).sum::<f64>() < enough {
         return None;
     }
@@ -99,6 +103,7 @@ pub(super) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
     let at = request_of_attempt(sample, at).unwrap_or(at);
     let (operation, request) = (sample.operation(at), sample.request(at));
     let is_new = usual.nanos(operation).is_none();
+    // A new call has no baseline to be counted against, so it is reported at the request that makes it.
     Some(match place {
         Place::Between(_, callee) if !is_new => Origin { callee: Some(callee.into()), ..Origin::at(at) },
         Place::Call(..) if !is_new => Origin::at(at),
@@ -117,6 +122,8 @@ fn is_slower(usual: &Usual<'_>, at: usize) -> bool {
 /// A span and those that it waited for. Each call is among them once.
 fn waited_for(sample: &Sample, slow: usize) -> Vec<usize> {
     let is_waited_for = |at: usize| {
+        // A childless duplicate beside a call would count that call twice. A span that starts after its parent has
+        // ended is background work, which can be seen only within one service, where the clocks agree.
         let is_copy = sample.operation(at).is_duplicate
             && sample.parent(at).is_some_and(|above| !sample.operation(above).is_outgoing())
             && sample.children(at).next().is_none();
@@ -165,6 +172,8 @@ fn repeated(usual: &Usual<'_>, slow: usize, members: &[(usize, i64)], enough: f6
     let are_slower = usual
         .nanos(operation)
         .is_some_and(|nanos| spans().map(|span| (span.nanos - nanos) as f64).sum::<f64>() >= 2.0 * enough);
+    // The count is compared with the highest earlier one, so a request whose number of calls always varies is not
+    // reported. If the calls themselves have become much slower, the callee is the origin instead.
     if calls.len() < REPEATS_TIMES * most || each * ((calls.len() - median) as f64) < enough || are_slower {
         return None;
     }

@@ -25,6 +25,7 @@ use model::{Signal, TimeRange};
 use std::time::Duration;
 
 /// Work must go well for this long, by how often the incident has come back.
+/// The times grow so that a flapping fault stays one open incident, and is not notified again and again.
 const CALM: [Duration; 3] = [Duration::from_secs(2 * 60), Duration::from_secs(10 * 60), Duration::from_secs(30 * 60)];
 /// Rare work is watched for these multiples of that time, until it has enough spans.
 const CALM_TIMES: [u32; 4] = [1, 3, 10, 30];
@@ -33,6 +34,7 @@ const SETTLE: Duration = Duration::from_secs(15);
 /// The minutes in which a pause of a dismissed finding is looked for.
 const PAUSE_MINUTES: u32 = 10;
 /// Traffic and steps are back at this part of what they were.
+/// It is above the 40% at which a drop in traffic begins, so traffic near that threshold does not flap.
 const BACK_PART: f64 = 0.6;
 
 /// An incident that has been open, with its findings as they were last seen.
@@ -83,10 +85,12 @@ pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
     for (incident, tracked) in
         open.into_iter().chain(closed).flat_map(|one| one.findings.iter().map(move |finding| (one, finding)))
     {
+        // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
         let overlaps = |other: &Finding| !other.times().intersect(tracked.times()).is_empty();
         let is_new = |one: &Found| one.finding.incident().is_empty() && overlaps(&one.finding);
         let is_same = |one: &Found| is_new(one) && one.finding.is_same_as(tracked);
-        // It takes a minute to see that a fault is limited to one value.
+        // It takes a minute to see that a fault is limited to one value. The narrower finding then takes over the
+        // tracked one, but only if it is the sole match.
         let is_refined =
             |one: &Found| is_new(one) && one.fault().zip(tracked.fault()).is_some_and(|(own, old)| own.refines(old));
         let may_refine = found.iter().filter(|one| is_same(one) || is_refined(one)).count() == 1;
@@ -96,16 +100,23 @@ pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
         let goes_on = detected.as_ref().is_some_and(|one| one.finding.until().is_none());
         let calm = CALM[usize::from(incident.recurrences).min(CALM.len() - 1)];
         let is_silence = tracked.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
+        // Decide when the finding ended; `None` means that it is ongoing.
         let until = match tracked.until() {
+            // The range lies in the past, and the finding was still ongoing at its end.
             Some(until) if until >= range.end => None,
-            // It is back only if it is clearly bad again.
+            // An ended finding is back only if it is clearly bad again. One that a person closed must also have paused
+            // since, or it would reopen at once.
             Some(until) if goes_on && (!incident.is_dismissed || has_paused(inquiry, checks, tracked, until)?) => {
                 Some(until).filter(|_| !matches!(health(inquiry, checks, tracked, CALM[0]), Ok(Health::Bad)))
             }
             Some(until) => Some(until),
             // The first request ends a silence.
             None if is_silence && detected.is_some() => detected.as_ref().and_then(|one| one.finding.until()),
+            // Apart from that, only a watcher's check may end a finding, so that an ordinary query agrees with the
+            // alert.
             None if goes_on || checks.sources.watch.is_none() => None,
+            // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
+            // against the stored baseline (decision 0052).
             None => match health(inquiry, checks, tracked, calm)? {
                 Health::Good(since) => {
                     Some(detected.as_ref().and_then(|one| one.finding.until()).unwrap_or(since).max(tracked.since()))
@@ -113,11 +124,14 @@ pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
                 Health::Bad | Health::Unknown => None,
             },
         };
+        // A finding that has just ended is returned even if its end lies before the range. Otherwise the watcher would
+        // never close it.
         let is_newly_closed = until.is_some() && tracked.until().is_none();
         if tracked.since() >= range.end || (until.is_some_and(|until| until < range.start) && !is_newly_closed) {
             continue;
         }
-        // What was detected is as good, if it has seen the beginning and has the same end.
+        // The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
+        // statistics are counted again for the right times.
         let sees_beginning = |one: &Found| {
             one.finding.since() <= tracked.since() || begin_together(one.finding.since(), tracked.since())
         };
@@ -204,6 +218,8 @@ fn health(
     let calm = if finding.fault().is_some_and(|fault| fault.episodes > 1) { calm.max(CALM[2]) } else { calm };
     for times in CALM_TIMES {
         let recent = TimeRange { start: end.saturating_sub(calm * times), end };
+        // A period that reaches back before the finding would count the healthy time before it as recovery. A silence
+        // is exempt, because its test ignores the time before it.
         if recent.start < finding.since() && finding.fault().is_none_or(|fault| fault.kind != FaultKind::Silence) {
             break;
         }
@@ -257,6 +273,8 @@ fn health_of_fault(
     };
     let per_second = |spans: u64, time: TimeRange| spans as f64 / time.end.since(time.start).as_secs_f64().max(1.0);
     let mut count = |query_text: &str, range| count_matches(inquiry, evidence.spans, query_text, range);
+    // Each kind has its own test. A wait must have lost three quarters of its increase. A missing log line has no query
+    // to count it with, so it always passes, and ends as soon as the detector stops reporting it.
     Ok(match fault.kind {
         FaultKind::Backlog | FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => {
             good_if(readings.is_good(&mut fault.clone(), recent.start))
@@ -304,6 +322,8 @@ fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
     let low = if before.all == 0 { during.smoothed_share() / 20.0 } else { before.smoothed_share() };
     let high = during.smoothed_share().max(low * 1.4).min(0.9);
     let low = low.min(high / 1.4);
+    // A sequential probability ratio test: each bad span is evidence for the share during the fault, and each good span
+    // for the share before it. Between the two thresholds the result stays undecided.
     let for_fault = now.bad as f64 * (high / low).ln() + now.inverted().bad as f64 * ((1.0 - high) / (1.0 - low)).ln();
     match () {
         () if for_fault >= LIKELIER_CONFIRMING || is_confirmed(now, before) => Some(false),
@@ -323,6 +343,8 @@ fn health_of_pattern(
     let seconds = |time: TimeRange| time.end.since(time.start).as_secs_f64().max(1.0);
     let [usual, expected] = [(pattern.before, pattern.baseline), (pattern.records, pattern.counted)]
         .map(|(records, time)| records as f64 / seconds(time) * seconds(recent));
+    // The message continues if it is above twice its baseline rate and keeps more than a tenth of its increase. One or
+    // two records decide nothing.
     if records as f64 > (2.0 * usual).max(usual + (expected - usual) / 10.0) {
         return Ok(if records >= 3 { Health::Bad } else { Health::Unknown });
     }
@@ -334,6 +356,8 @@ fn health_of_pattern(
             inquiry.newest(snapshot, filter, latest, 1).map(|found| !found.records.is_empty())
         })?;
     }
+    // A rare message may be absent by chance. Several records must have been due, or the longest calm time must have
+    // passed.
     let is_long_enough = expected >= f64::from(QUIET_CASES) || recent.end.since(recent.start) >= CALM[2];
     Ok(if is_alive && is_long_enough { Health::Good(recent.start) } else { Health::Unknown })
 }

@@ -22,8 +22,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The largest share of the work, in per cent, that a value may have. A larger one is a fault of the work itself.
+/// Such a value can still be named among what the bad spans have in common (decision 0030).
 pub(super) const SHARE_MAX: u64 = 30;
 /// The share of a value's spans that must be bad, in per cent.
+/// A value whose spans are nearly all good does not describe the fault, however clear the difference is.
 const BAD_SHARE_MIN: u64 = 10;
 /// The share of the bad sample that suggests a value, in per cent, and the least count.
 const SUGGESTING_SHARE: usize = 20;
@@ -67,6 +69,7 @@ pub(super) fn faults_by_value(
         if those.len() < SUGGESTING_MIN {
             continue;
         }
+        // Samples only suggest values. Each suggestion is confirmed by exact counts.
         let others = sample(inquiry, evidence, &good, during, SAMPLE_RECORDS)?;
         let mut found: Vec<Fault> = Vec::new();
         for suspect in suspects(&those, &others).iter().take(TRIED_MAX) {
@@ -144,6 +147,8 @@ fn confirmed(
         Ok::<_, QueryError>(measure(inquiry, evidence, &fault, during, during)?.map(|measured| measured.during))
     };
     let Some(others) = count(&without, recent)? else { return Ok(None) };
+    // A new version or instance has no past, so it is compared with the work that it took over. A new tenant keeps its
+    // empty past and fails the comparison, since nothing shows that it should do better.
     let past = match own.before.cell() {
         Cell { all: 0, .. } if suspect.is_of_resource => count(&all, own.baseline)?.unwrap_or_default().cell(),
         past => past,
@@ -152,6 +157,8 @@ fn confirmed(
     let rate = |spans: Cell, range: TimeRange| spans.all as f64 / range.end.since(range.start).as_secs_f64();
     let within = own.during.cell();
     let (own_rate, other_rate) = (rate(within, during), rate(others.cell(), recent));
+    // The value is compared twice (decision 0030). Its own past rules out a tenant that was always slow. The other
+    // spans at the same time rule out trouble that hits everyone.
     let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
         && within.bad * 100 >= within.all * BAD_SHARE_MIN
         && during.end.min(inquiry.times_of(episode).end).since(during.start) >= LASTS_MIN
@@ -178,6 +185,8 @@ fn episode_of(
         |records: &[Record]| records.iter().filter(|record| work.is_bad_record(record)).count() * 2 > records.len();
     let cell_of = |record: &Record| grid.cell_of(record.position.time.0);
     let earlier = sample(inquiry, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
+    // The spans come newest first. An unbroken run of bad ones just before the episode is its real start, and the rest
+    // is the value's past.
     let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad_record(record)).count());
     if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
         return Ok(None);

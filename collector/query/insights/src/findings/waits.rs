@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 /// A wait is long from this many times the usual 90th percentile, and this much more.
 const TIMES_LONGER: i64 = 3;
+/// The absolute margin keeps a small clock skew between producer and consumer from counting as a wait.
 const LONGER_NANOS: i64 = 1_000_000_000;
 /// The share of messages that must wait long.
 const SHARE_MIN: f64 = 0.5;
@@ -30,6 +31,8 @@ pub(super) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> R
     for ((service, queue), mut operations) in by_queue {
         operations.sort();
         let waits = waits_of(sample, &operations, inquiry.window());
+        // The baseline is the first quarter of the messages, and at least five, so that a lasting delay does not become
+        // the norm.
         let Some(usual) = percentile(&waits[..waits.len().div_ceil(4).max(5).min(waits.len())], 90) else { continue };
         let long = rounded_up(usual.saturating_mul(TIMES_LONGER).max(usual.saturating_add(LONGER_NANOS)));
         let cell_of = |(at, _): &(usize, i64)| inquiry.grid.cell_of(sample.spans[*at].start).unwrap_or(0);
@@ -46,6 +49,7 @@ pub(super) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> R
         let Some((since, last)) = late.first().map(start_of).zip(late.last().map(start_of)) else { continue };
         let [value, before] =
             [&waits[from..until], &waits[..from]].map(|waits| percentile(waits, 50).unwrap_or(0) as f64);
+        // The wait has ended only once three messages have followed the episode.
         let fault = Fault {
             called: queue.clone().map(|queue| Called { name: queue.name, kind: queue.kind.into() }),
             operations: operations.iter().map(|operation| operation.name.clone()).collect(),

@@ -119,6 +119,8 @@ fn statement_of(beginning: &str, source_line: Option<Value>) -> u64 {
     if let Some(Value::Int(line)) = source_line {
         line.hash(&mut hasher);
     }
+    // A word with a digit is a value. Among the first words it is skipped, since lines often begin with a time or an
+    // id. Later it ends the key. A source location identifies the statement, and ends the key too.
     for word in beginning.split_ascii_whitespace() {
         if !word.bytes().any(|byte| byte.is_ascii_digit()) {
             word.hash(&mut hasher);

@@ -143,6 +143,7 @@ impl Sample {
     pub(in crate::findings) fn own_nanos(&self, at: usize) -> i64 {
         let (span, operation) = (&self.spans[at], self.operation(at));
         let is_passed_on = operation.is_outgoing() || operation.proxy.is_some();
+        // The callee has another clock, so durations are subtracted here instead of comparing start and end times.
         if is_passed_on {
             // A driver's steps within a call, such as opening a socket, are part of the way.
             let is_inner =
@@ -151,6 +152,7 @@ impl Sample {
                 self.children(at).filter(is_inner).fold(0i64, |sum, child| sum.saturating_add(self.spans[child].nanos));
             return span.nanos.saturating_sub(inner).max(0);
         }
+        // Children may run in parallel, so the union of their times is subtracted, not the sum.
         let stretch = |other: usize| (self.spans[other].start, self.spans[other].end());
         let mut waited: Vec<(i64, i64)> = self.children(at).map(stretch).collect();
         if covered(vec![stretch(at)], &waited) >= BESIDE_NANOS_MIN {
