@@ -1,4 +1,4 @@
-//! What the writers of all signals share: their figures, and how they retry.
+//! What the writers of all signals share: their statistics, and how they retry.
 
 use crate::error::WriterError;
 use crate::limits::{LOG_INTERVAL, RETRY_PAUSE};
@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// The figures of a writer.
+/// The statistics of a writer.
 #[derive(Debug)]
 pub struct WriterStats {
     /// Its signal.
@@ -64,6 +64,8 @@ impl<'a> Attempts<'a> {
 
     /// Pauses until all shards answer again. While one is down, each attempt would leave unused rows on the others.
     pub(crate) async fn wait_after(&mut self, error: WriterError) -> Result<(), Stopped> {
+        // If the check fails too, its error is logged instead, since it names the cause. On a single server, the check
+        // also creates the tables again if they were dropped.
         let mut error = self.check().await.err().unwrap_or(error);
         loop {
             self.pause_after(&error).await?;
@@ -89,6 +91,8 @@ impl<'a> Attempts<'a> {
             let (signal, error) = (self.stats.signal.name(), error_chain(error));
             tracing::warn!(signal, error, "cannot store data in ClickHouse; it waits in the write-ahead log");
         }
+        // The pause is between half and all of its nominal length, so that the writers of all collectors do not retry
+        // together after an outage.
         let jittered = self.pause.mul_f64(0.5 + f64::from(service::clock::random_u64().to_le_bytes()[0]) / 512.0);
         self.pause = (2 * self.pause).min(RETRY_PAUSE.1);
         timeout_at(Instant::now() + jittered, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))

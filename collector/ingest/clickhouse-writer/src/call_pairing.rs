@@ -34,6 +34,7 @@ async fn run(turns: Turns, store: ClickHouseStore, sources: MetricSources, shutd
     let mut next = Instant::now();
     while timeout_at(next, shutdown.requested()).await.is_err() {
         next = Instant::now() + PAIRING_INTERVAL;
+        // The log still has entries to replay, among them the spans that earlier lookups have fetched.
         if sources.ingest.is_replaying() {
             continue;
         }
@@ -48,6 +49,8 @@ fn take_turn(turns: &Turns, tenant: TenantId) -> bool {
     let (now, mut turns) = (Instant::now(), turns.lock());
     let is_due = turns.get(&tenant).is_none_or(|due| *due <= now);
     if is_due {
+        // This keeps the other tasks away for as long as the lookups may take. The caller sets the real time
+        // afterwards.
         turns.insert(tenant, now + PAIRING_TIMEOUT);
     }
     is_due
@@ -56,6 +59,8 @@ fn take_turn(turns: &Turns, tenant: TenantId) -> bool {
 fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
     let MetricSources { ingest, fleet, collector, .. } = sources;
     let deadline = Deadline(Instant::now() + PAIRING_TIMEOUT, shutdown);
+    // The fetched spans are counted by way of the write-ahead log. Otherwise a replay would reach lower totals, which
+    // `rate` would read as a counter reset.
     for lookup in fleet.span_lookups(tenant, ingest.now()) {
         store.find_remote_spans((tenant, *collector), &lookup, &deadline, &mut |spans| {
             if let Some(sides) = fleet.needed_sides(tenant, spans) {

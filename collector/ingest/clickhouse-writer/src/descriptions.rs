@@ -31,6 +31,8 @@ impl Descriptions {
     pub async fn run(&self, client: &Client, sources: &MetricSources) {
         let (mut published, mut read_at, mut began) = (HashSet::new(), None::<Instant>, Instant::now());
         loop {
+            // Publishing everything again keeps the descriptions that are in use from expiring. Reading everything
+            // again drops those that have expired.
             if began.elapsed() >= DESCRIPTIONS_INTERVAL {
                 (published, read_at, began) = (HashSet::new(), None, Instant::now());
             }
@@ -40,6 +42,8 @@ impl Descriptions {
             if MetricDescription::publish(client, &new).await.is_ok() {
                 published.extend(new);
             }
+            // A full read covers the day for which ClickHouse keeps descriptions. Later reads overlap their
+            // predecessor, so that they include a row whose insert was still running.
             let (now, age_max) =
                 (Instant::now(), read_at.map_or(24 * DESCRIPTIONS_INTERVAL, |at| at.elapsed() + OVERDUE));
             if let Ok(recent) = MetricDescription::read_recent(client, age_max).await {

@@ -2,23 +2,31 @@
 
 use std::time::Duration;
 
-/// Records are gathered this long, unless an insert is full sooner. ClickHouse makes a part of each insert.
+/// Records are gathered this long, unless an insert is full sooner. ClickHouse makes a part of each insert. A lower
+/// value makes more parts to merge. A higher one delays visibility on other collectors, for which the benchmark's goal
+/// is two seconds, including `REFRESH_INTERVAL`.
 pub(crate) const INSERT_INTERVAL: Duration = Duration::from_millis(700);
-/// An insert is also sent when it takes one part in this many of the memory for ingestion.
+/// An insert is also sent when its memory reaches the ingestion budget divided by this number. It holds that memory
+/// throughout an outage, while new requests need the rest.
 pub(crate) const INSERT_SHARE_OF_BUDGET: u64 = 8;
 /// The pause after the first failure, and the longest one. There is no last attempt.
 pub(crate) const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
 /// A lasting failure is logged this often.
 pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(30);
-/// How often the commits of all collectors are read.
+/// How often the commits of all collectors are read. New records and deletes take up to this long to show after their
+/// commit.
 pub(crate) const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
-/// How often a collector says how far it has come, and reads that of the others.
+/// How often a collector publishes the time until which its data is complete. It reads the heartbeats of the others
+/// twice as often.
 pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// Results say that a collector's records may be missing when they are this late. Clocks must agree to half of it.
+/// Results say that a collector's records may be missing when they are this late. Clocks must agree to half of it. The
+/// other half must cover the normal age of a heartbeat, which is up to about four seconds: the intervals of inserts, of
+/// heartbeats and of their reads.
 pub(crate) const OVERDUE: Duration = Duration::from_secs(10);
-/// The longest saved commit.
+/// The longest saved commit. A commit has one row for each tenant of its insert.
 pub(crate) const COMMIT_BYTES_MAX: u64 = 1 << 20;
-/// Descriptions of metrics that are in use are published again, and all are read anew, this often.
+/// Descriptions of metrics that are in use are published again, and all are read anew, this often. ClickHouse expires a
+/// description a day after it was last published, so this must stay well below a day.
 pub(crate) const DESCRIPTIONS_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The writer keeps a stored batch of samples in memory until queries find it in ClickHouse, and at most this long.
 pub(crate) const SHOWN_WITHIN: Duration = Duration::from_secs(10);
@@ -26,7 +34,8 @@ pub(crate) const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 pub(crate) const MOVE_STEP_RECORDS: u64 = 20_000_000;
 /// It encodes this many records at a time.
 pub(crate) const MOVE_SLICE_RECORDS: usize = 2_048;
-/// How often the spans that waiting calls lack are looked up.
+/// How often the spans that waiting calls lack are looked up. A call waits 15 seconds for its other span, so it gets
+/// several lookups.
 pub(crate) const PAIRING_INTERVAL: Duration = Duration::from_secs(2);
 /// The lookups of a tenant are given up when together they take longer.
 pub(crate) const PAIRING_TIMEOUT: Duration = Duration::from_secs(8);

@@ -22,7 +22,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use tokio::runtime::Handle;
 
-/// Moved samples are older than all that a writer stores.
+/// Moved samples are older than all that a writer stores. A writer's sequences are times in milliseconds, so its sample
+/// wins over a moved one of the same series and time.
 const SAMPLE_SEQUENCE: u64 = 1;
 const DAY_MS: i64 = 86_400_000;
 
@@ -86,12 +87,16 @@ impl Mover<'_> {
             let (snapshot, retention) = (store.parts().snapshot(tenant), rules.of_name(Some(&name)));
             let mut parts = snapshot.parts().iter().peekable();
             while parts.peek().is_some() {
+                // Each step has a run of its own. If the step is interrupted before its commit is saved, its rows never
+                // become visible, and the next move reads the same parts again.
                 let (mut insert, run) = (Insert::new(store.signal(), self.collector), Run::random());
                 insert.outlasted = self.now;
                 let (mut moved, step_end) = (Vec::new(), progress.done + MOVE_STEP_RECORDS);
                 while let Some(part) = parts.next_if(|_| progress.done < step_end) {
                     for group in part.part().groups().map_err(|error| WriterError::Part(error_chain(&error)))? {
                         let batch = group.open();
+                        // Deleted records stay in a part until it is rewritten. ClickHouse does not get the tombstones,
+                        // so those records are left out here.
                         let kept = Vec::from_iter(
                             (0..batch.len()).filter(|row| !snapshot.hidden().hides(batch.sequences()[*row])),
                         );
@@ -103,6 +108,8 @@ impl Mover<'_> {
                                 insert.clear_rows();
                             }
                         }
+                        // Columns are decoded on first use, so damage shows only after the records were read. The rows
+                        // that were already sent stay uncommitted.
                         if let Some(damage) = batch.damage() {
                             return Err(WriterError::Part(error_chain(damage)));
                         }
@@ -112,6 +119,7 @@ impl Mover<'_> {
                     moved.push(part.entry().id);
                 }
                 self.runtime.block_on(insert.send(client, run))?;
+                // All records in parts precede the sealed position, so a commit up to there covers the whole run.
                 self.commit(progress.signal, lifecycle, &insert.commit(run, store.parts().sealed()), &moved)?;
             }
         }
@@ -145,6 +153,7 @@ impl Mover<'_> {
                     sent.as_ref().map_err(|_| SeriesError::Stopped(String::new())).copied()
                 },
             );
+            // A failed insert stops the read with an empty error, so the error of the insert is reported first.
             sent?;
             read.map_err(|error| WriterError::Part(error.to_string()))?;
             self.runtime.block_on(insert.send(self.resources.client, run))?;
@@ -154,6 +163,7 @@ impl Mover<'_> {
                 &insert.commit(run),
                 &Vec::from_iter(parts.iter().map(|part| part.id)),
             )?;
+            // The total includes deleted samples, which the read has skipped.
             progress.done = done;
             (self.report)(progress);
         }
@@ -176,7 +186,7 @@ impl Mover<'_> {
         Ok(progress)
     }
 
-    /// Every part of it can be repeated.
+    /// Replaces parts with their rows in ClickHouse. Every step can be repeated after a crash.
     fn commit(
         &self,
         signal: Telemetry,
@@ -186,6 +196,9 @@ impl Mover<'_> {
     ) -> Result<(), WriterError> {
         let (mut file, disk) = (self.file(signal)?, self.resources.disk);
         let saved = parts.iter().flat_map(|part| part.0.to_le_bytes()).chain(commit.0.iter().copied());
+        // From the publication until the parts are removed, the data is visible twice. The file is written before that
+        // and removed afterwards. While it exists, no collector starts, and the next move finishes this step instead of
+        // inserting the parts again.
         file.write(parts.len() as u64, &Commit(saved.collect()))?;
         self.runtime.block_on(commit.publish(self.resources.client))?;
         store.remove_parts(parts)?;

@@ -26,7 +26,7 @@ pub struct Presence {
     pub collector: CollectorId,
     /// What people call it. No other collector may have this name.
     pub name: String,
-    /// The figures of its writers.
+    /// The statistics of its writers.
     pub writers: Vec<Arc<WriterStats>>,
     /// Gets the collectors whose records are overdue.
     pub missing: Arc<MissingData>,
@@ -38,6 +38,7 @@ impl Presence {
     /// Reads the commits of all collectors once.
     pub async fn refresh(&self) -> Result<(), ClickHouseError> {
         let tenants = self.ingest.tenants();
+        // A tenant may have sent data only to other collectors. It needs a local id before it can be queried here.
         let id_of = |name: &TenantName| {
             let added = || tokio::task::block_in_place(|| tenants.ensure(name));
             let id = tenants.find(name).map_or_else(added, Ok);
@@ -54,6 +55,8 @@ impl Presence {
 
     /// Waits until the commits that were read cover all that any collector has acknowledged so far, or until it counts as overdue.
     pub async fn catch_up(&self) {
+        // The deadline is for a collector that has restarted and reports no progress. Any other collector either passes
+        // the present time or becomes overdue before then.
         let (now, end) = (self.ingest.now(), Instant::now() + OVERDUE + HEARTBEAT_INTERVAL);
         // A collector that has just restarted does not know yet how far it has come.
         let is_awaited = |other: &Heartbeat| {
@@ -62,17 +65,21 @@ impl Presence {
         // The list may lack a collector that has just started, and is empty just after the start of this one.
         self.read_heartbeats().await;
         loop {
+            // This updates the entry of this collector. The entries of the others are refreshed by `run`.
             self.report_overdue();
             if Instant::now() >= end || !self.known.lock().iter().any(is_awaited) {
                 break;
             }
             tokio::time::sleep(REFRESH_INTERVAL / 5).await;
         }
+        // The commits are read last. A heartbeat follows the commits that it reports, so this read includes them.
         basics::ignore_error(self.refresh().await, "snapshots soon report that they are incomplete");
     }
 
     /// Reads the commits, and waits until the other collectors have done so too, unless they fail.
     pub async fn spread(&self) {
+        // The others send no confirmation. A refresh that is already running may miss the commit, so the wait covers
+        // two intervals, and a margin for the reads themselves.
         let (refreshed, ()) =
             tokio::join!(self.refresh(), tokio::time::sleep(2 * REFRESH_INTERVAL + Duration::from_millis(200)));
         basics::ignore_error(refreshed, "snapshots soon report that they are incomplete");
@@ -134,6 +141,7 @@ impl Presence {
     async fn read_heartbeats(&self) {
         if let Ok(all) = Heartbeat::read_all(&self.client).await {
             let mut known = self.known.lock();
+            // A collector that an operator has removed from the table must not stay listed as missing.
             let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));
             gone.for_each(|old| self.missing.clear(&old.name));
             *known = all;
@@ -142,6 +150,7 @@ impl Presence {
 
     fn report_overdue(&self) {
         let mut known = self.known.lock();
+        // This collector's entry comes from its writers. The stored one is older, and cannot be updated in an outage.
         known.retain(|other| other.collector != self.collector);
         known.push(self.heartbeat());
         for one in &*known {
@@ -154,6 +163,7 @@ impl Presence {
     }
 
     fn heartbeat(&self) -> Heartbeat {
+        // A collector is only as complete as its slowest writer.
         let complete_until = self.writers.iter().map(|writer| writer.complete_until()).min().unwrap_or(Timestamp::MAX);
         Heartbeat { collector: self.collector, name: self.name.clone(), complete_until }
     }

@@ -65,6 +65,8 @@ impl SampleWriter {
         let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, Telemetry::Metrics.name())?;
         let (mut stored, mut inherited) = (StoredSamples::default(), Commit::default());
         if let Some((position, Commit(bytes))) = file.read()? {
+            // The commit is preceded by the position and the time at which the totals were last recorded. A replay
+            // records them again at that point, to reach the same state. The minimum time stands for "never".
             let mut input = ByteReader(&bytes);
             let totals = input.u64().zip(input.i64().map(Timestamp));
             let totals = totals.ok_or_else(|| StateError::damaged(&file.path, "it is cut"))?;
@@ -81,7 +83,7 @@ impl SampleWriter {
         Ok(SampleWriter { client: resources.client.clone(), store, sources, file, stored, inherited, stats })
     }
 
-    /// Its figures.
+    /// Its statistics.
     pub fn stats(&self) -> Arc<WriterStats> {
         self.stats.clone()
     }
@@ -89,30 +91,43 @@ impl SampleWriter {
     /// Stores samples as they come. After `shutdown`, which must follow the end of the store writer, it stores those that are left,
     /// unless ClickHouse fails.
     pub async fn run(mut self, shutdown: Shutdown) {
+        // The maximum tells the other collectors that nothing is outstanding, so they never report this one as missing.
+        // After an unfinished replay, acknowledged samples may still be in the write-ahead log.
         if self.store_all(&shutdown).await.is_ok() && !self.sources.ingest.is_replaying() {
             self.stats.complete_until.store(Timestamp::MAX.0, Relaxed);
         }
     }
 
     async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), Stopped> {
+        // The previous process may have ended between saving its commit and publishing it. The replay drops those
+        // samples, so only this commit can make them visible.
         Attempts::new(&self.client, &self.stats, shutdown).publish(&self.inherited).await?;
         let MetricSources { ingest, fleet, history, clock, .. } = self.sources.clone();
         let mut sent = Sent { run: Run::random(), series: KnownSeries::default() };
-        // A time, and the end of the log then. Batches with the times at which they were stored.
+        // The first is the next time to report as complete, with the end of the log at that time. The second lists the
+        // stored batches that are still in memory, each with the time at which it was stored.
         let (mut awaited, mut unshown) = (None, VecDeque::<(u64, Duration)>::new());
         loop {
             let (began, is_stopping) = (Instant::now(), shutdown.is_requested());
+            // A time is complete once the store writer has handled the log up to its end at that time, and the next
+            // batch is stored. So the test precedes taking the batch. The target stays fixed until it is reached,
+            // because under steady load the store writer may never reach the current end.
             let (time, log_end) = *awaited.get_or_insert((ingest.now(), ingest.log().kept().end));
             let is_complete = !ingest.is_replaying() && ingest.log().stored() >= log_end;
+            // Totals are recorded only every 15 seconds, so the last batch would lack the counts since then.
             if is_stopping && !ingest.is_replaying() {
                 block_in_place(|| {
                     fleet.record_own(ingest.now(), |tenant, write| history.write(tenant, |sink| write(sink)))
                 });
             }
+            // No request is applied while the batch is taken. So the position matches the batch exactly, and a replay
+            // neither repeats nor skips a sample.
             let take =
                 |position, _: &dyn Fn() -> Vec<u8>| (history.take_batch(ingest.now()), position, fleet.last_totals());
             let (Some(batch), position, totals) = block_in_place(|| fleet.freeze(take)) else { return Ok(()) };
             if batch.samples() > 0 {
+                // During a replay the position may be below the saved one, and no totals may have been recorded yet.
+                // The saved state must not move backwards.
                 self.stored = StoredSamples {
                     position: position.max(self.stored.position),
                     totals: totals.or(self.stored.totals),
@@ -123,6 +138,8 @@ impl SampleWriter {
                 self.stats.complete_until.fetch_max(time.0, Relaxed);
                 awaited = None;
             }
+            // Queries see a commit only after the next refresh. Until then they read the batch from memory, or its
+            // samples would briefly vanish. The time limit bounds that memory while refreshes fail.
             unshown.push_back((batch.sequence, clock.monotonic()));
             let is_shown = |(_, at): &mut (u64, Duration)| {
                 self.store.shows_commits_until(*at) || clock.monotonic() > *at + SHOWN_WITHIN
@@ -143,11 +160,15 @@ impl SampleWriter {
             match send(&self.client, &self.sources, batch, sent).await {
                 Ok(commit) => break commit,
                 Err(error) => {
+                    // Rows of the failed attempt may still arrive, so its run is never committed further. The series
+                    // that it marked as stored may not have arrived, so their labels are sent again.
                     *sent = Sent { run: Run::random(), series: KnownSeries::default() };
                     attempts.wait_after(error.into()).await?;
                 }
             }
         };
+        // The commit is saved with the position before it is published. In the other order, a crash in between would
+        // make the replay store visible samples again.
         let (at, time) = self.stored.totals.unwrap_or((0, Timestamp::MIN));
         let saved = Commit([&at.to_le_bytes()[..], &time.0.to_le_bytes(), &commit.0].concat());
         while let Err(error) = block_in_place(|| self.file.write(self.stored.position, &saved)) {
@@ -172,6 +193,7 @@ async fn send(
         let keep = sources.ingest.retention().of_name(Some(&name)).longest();
         (name, keep)
     };
+    // A large batch is sent in several inserts of one run. The single commit makes them visible together.
     while let Some(first) = next {
         next = block_in_place(|| {
             batch.read(first, &mut |tenant, labels, samples| {

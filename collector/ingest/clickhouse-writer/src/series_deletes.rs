@@ -9,7 +9,7 @@ use metric_store::ExternalSeriesStore;
 use std::collections::HashSet;
 use tokio::task::block_in_place;
 
-/// A sample is written within this time, or its collector is overdue and no delete is accepted.
+/// A sample is written within this time, or its collector is overdue and no delete is accepted. It equals `OVERDUE`.
 const WRITTEN_WITHIN_MS: i64 = 10_000;
 
 /// Runs until it is dropped. A replay restores deleted totals, so each start applies the recent deletes again.
@@ -17,10 +17,14 @@ pub async fn apply_series_deletes(presence: &Presence, fleet: &LiveSeries) {
     let mut applied = HashSet::new();
     loop {
         tokio::time::sleep(REFRESH_INTERVAL).await;
+        // A delete ends only the totals whose last data is within its range, and a total is evicted after
+        // `FORGET_AFTER` without data. So older deletes cannot match any. The factor of two is a margin.
         let oldest_ms = presence.ingest.now().saturating_sub(2 * FORGET_AFTER).0 / 1_000_000;
         let is_recent = |delete: &CommittedDelete| delete.range_ms.end > oldest_ms;
         applied.retain(is_recent);
         for delete in presence.store.series_deletes().into_iter().filter(is_recent) {
+            // A delete waits for the end of the replay, which could restore its totals again. After a failure it is
+            // retried in the next pass.
             if !presence.ingest.is_replaying()
                 && !applied.contains(&delete)
                 && apply(&delete, presence, fleet).await.is_ok()
@@ -37,11 +41,14 @@ async fn apply(delete: &CommittedDelete, presence: &Presence, fleet: &LiveSeries
     if ended.is_empty() {
         return Ok(());
     }
-    // They may have been written once more since the delete. The time of a total can be two milliseconds ahead.
+    // This collector may have written these totals again before it learned of the delete, and the original delete does
+    // not hide those samples. A second delete covers them. The time of a total can be two milliseconds ahead of the
+    // clock.
     let since_delete = (
         delete.range_ms.start.max(delete.written_before_ms - WRITTEN_WITHIN_MS),
         presence.ingest.now().0 / 1_000_000 + 2,
     );
+    // A delete hides only committed samples, so the last ones must reach ClickHouse first.
     presence.catch_up().await;
     if let Err((_, error)) = block_in_place(|| presence.store.series(tenant).delete(&ended, since_delete)) {
         tracing::warn!(%tenant, error, "deleted series may still have their last sample; repeat the delete");

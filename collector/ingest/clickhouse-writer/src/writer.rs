@@ -68,18 +68,26 @@ impl Writer {
     ) -> Result<Writer, WriterError> {
         let (signal, collector, client) = (store.signal(), store.collector(), resources.client.clone());
         let mut file = PositionFile::open(resources.disk.clone(), resources.data_dir, signal.name())?;
+        // The saved position takes precedence. It is written before its commit is published, so it may be ahead of
+        // ClickHouse.
         let (committed, inherited) = match file.read()? {
             Some(saved) => saved,
             None => (committed_position(&client, collector, signal).await?, Commit::default()),
         };
         let Range { start: log_first, end: log_next } = ingest.log().kept();
+        // Records before the sealed position are in local parts, where queries still find them. Inserting them would
+        // show them twice.
         let position = committed.max(store.sealed());
         if position > log_next {
             return Err(WriterError::LogBehind { committed, log_next });
         }
+        // With a saved position, later starts do not need ClickHouse. The inherited commit is kept, because it may
+        // still be unpublished.
         file.write(position, &inherited)?;
         // When the waiting requests were received is unknown until they are read.
         let since = if position.max(log_first) == log_next { ingest.now() } else { Timestamp::MIN };
+        // Records that were deleted before the switch to ClickHouse may still be in the write-ahead log, and must not
+        // reappear.
         let hidden = |(_, tenant)| store.parts().snapshot(tenant).hidden().within(0..u64::MAX).to_vec();
         let mut deleted = Vec::from_iter(ingest.tenants().all().into_iter().flat_map(hidden));
         deleted.sort_unstable();
@@ -110,7 +118,7 @@ impl Writer {
         if committed > log_next { Err(WriterError::LogBehind { committed, log_next }) } else { Ok(()) }
     }
 
-    /// Its figures.
+    /// Its statistics.
     pub fn stats(&self) -> Arc<WriterStats> {
         self.stats.clone()
     }
@@ -118,6 +126,8 @@ impl Writer {
     /// Stores requests as they come. After `shutdown`, which must follow the end of the store writer, it stores those that are left,
     /// unless ClickHouse fails.
     pub async fn run(mut self, shutdown: Shutdown) {
+        // The maximum tells the other collectors that nothing is outstanding, so they never report this one as missing.
+        // After an unfinished replay, acknowledged records may still be in the write-ahead log.
         if self.store_all(&shutdown).await.is_ok() && !self.ingest.is_replaying() {
             self.stats.complete_until.store(Timestamp::MAX.0, Relaxed);
         }
@@ -125,19 +135,26 @@ impl Writer {
 
     async fn store_all(&mut self, shutdown: &Shutdown) -> Result<(), Stopped> {
         let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
+        // Nothing is inserted until ClickHouse has confirmed the position. A data directory that was restored from a
+        // backup would otherwise reuse the sequences of committed records.
         while let Err(error) = self.check_position().await {
             attempts.wait_after(error).await?;
         }
+        // The previous process may have ended between saving its commit and publishing it. The position is already past
+        // those records, so only this commit can make them visible. It must precede the next save, which overwrites it.
         attempts.publish(&self.inherited).await?;
         loop {
+            // The shutdown is checked before the log is read, so the last pass sees every acknowledged request.
             let (began, is_stopping) = (Instant::now(), shutdown.is_requested());
             let mut gathered = block_in_place(|| self.gather());
             self.store(&mut gathered.insert, shutdown).await?;
             self.stats.records.fetch_add(gathered.records, Relaxed);
             self.stats.complete_until.fetch_max(gathered.complete_until.0, Relaxed);
+            // The memory of the insert is released before the pause.
             let Gathered { is_last, is_full, .. } = gathered;
             drop(gathered);
             match (is_stopping, is_full) {
+                // A backlog is stored without pauses, even during a shutdown.
                 (_, true) => {}
                 (true, false) => return if is_last { Ok(()) } else { Err(Stopped) },
                 (false, false) => _ = timeout_at(began + INSERT_INTERVAL, shutdown.requested()).await,
@@ -151,17 +168,20 @@ impl Writer {
         insert.deleted = self.deleted.clone();
         let (mut records, mut complete_until, mut is_last, mut is_full) = (0, Timestamp::MIN, false, false);
         while !is_full {
+            // The time and the replay state are taken before the read. If the log then has no further request,
+            // everything that was acknowledged before that time has been read.
             let (now, was_replaying, position) =
                 (self.ingest.now(), self.ingest.is_replaying(), self.reader.position());
             let ReadRequest { records: new, hash } = match self.reader.read() {
                 Ok(Some(new)) => new,
-                // It has passed entries of other signals.
+                // The reader has only skipped entries of other signals, and requests of this one are still ahead.
                 Ok(None) if self.reader.lag() > 0 && self.reader.position() > position => continue,
                 Ok(None) => {
                     is_last = !was_replaying && self.reader.lag() == 0;
                     complete_until = if is_last { now } else { complete_until };
                     break;
                 }
+                // Sending what was gathered frees its memory. The next pass reads the same request again.
                 Err(IngestError::Memory { .. }) => break,
                 Err(error) => {
                     self.stats.failures.fetch_add(1, Relaxed);
@@ -175,15 +195,18 @@ impl Writer {
             };
             let tenant = self.ingest.tenants().name_of(new.tenant).expect("a tenant is saved before its first request");
             complete_until = new.received;
-            // The process's own telemetry goes to no other collector.
+            // The process's own telemetry is never sent to another collector, so it needs no claim.
             let hash = hash.filter(|_| new.tenant != TenantId::SELF);
             let (resolved, _decoded) = new.resolve(signal);
             let count = resolved.records.len() as u64;
             insert.add(&tenant, resolved, &self.ingest.retention().of_name(Some(&tenant)), &mut self.streams);
-            // With other limits, another collector may have rejected some of its records.
+            // A collector with other limits may have rejected some records of the same request. The record count is
+            // part of the hash, so that such a partial copy does not replace this one.
             hash.into_iter()
                 .for_each(|hash| insert.identify_request(&tenant, hash ^ u128::from(count), complete_until));
             records += count;
+            // The request has already left the reader, so it stays in the insert even if the budget refuses its memory.
+            // The insert then ends here.
             let is_reserved = memory.as_mut().is_some_and(|memory| memory.try_grow_to(insert.memory_bytes()));
             is_full = insert.is_full()
                 || !is_reserved
@@ -193,11 +216,15 @@ impl Writer {
     }
 
     async fn store(&mut self, insert: &mut Insert, shutdown: &Shutdown) -> Result<(), Stopped> {
+        // Even without records, the position is saved when that can free a segment. Otherwise an idle signal would keep
+        // the shared log from being trimmed.
         let is_release_due = self.reader.is_release_due();
         if insert.is_empty() && !is_release_due {
             return Ok(());
         }
         let mut attempts = Attempts::new(&self.client, &self.stats, shutdown);
+        // Step 1: claim the requests and insert the rows, which stay invisible. Claims belong to a run, so each attempt
+        // makes them again.
         loop {
             let sent = async {
                 let dropped = insert.drop_retries(&self.client, self.run, RETRY_WINDOW).await?;
@@ -205,18 +232,25 @@ impl Writer {
                 insert.send(&self.client, self.run).await
             };
             let Err(error) = sent.await else { break };
+            // Rows of the failed attempt may be on some shards, or may still arrive. A later commit of the same run
+            // would make them visible beside those of the retry.
             self.run = Run::random();
             attempts.wait_after(error.into()).await?;
         }
+        // Step 2: save the position together with the commit. After a crash before this write, the records are inserted
+        // again in a new run. After a later crash, the next start publishes the saved commit. Publishing first would
+        // let a crash store visible records twice.
         let (position, commit) = (self.reader.position(), insert.commit(self.run, self.reader.position()));
         while let Err(error) = block_in_place(|| self.file.write(position, &commit)) {
             attempts.pause_after(&error.into()).await?;
         }
+        // Step 3: make the rows visible. Publishing is idempotent, so a retry needs no new run.
         attempts.publish(&commit).await?;
         if attempts.has_failed() {
-            // The tables may be new.
+            // The tables may have been created anew during the failure, without the streams that were stored earlier.
             self.streams = KnownStreams::default();
         }
+        // Step 4: release the log. This must follow the save, or a restart could need entries that are gone.
         if let Some(Err(error)) = is_release_due.then(|| block_in_place(|| self.reader.release())) {
             tracing::warn!(error = error_chain(&error), "the write-ahead log could not be trimmed");
         }

@@ -29,7 +29,7 @@ use std::time::Duration;
 /// Without the first two, ClickHouse acknowledges an insert before the shards have it. Late records may be of many days.
 const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&skip_unavailable_shards=0\
     &max_partitions_per_insert_block=0&wait_end_of_query=1";
-/// Equal inserts are not repeats: their runs tell.
+/// ClickHouse must not drop an insert because it equals an earlier one. Runs and commits decide which rows count.
 const NO_DEDUPLICATION: &str = "insert_deduplicate=0&deduplicate_insert=disable";
 /// On shared storage, a replica that lags would have a commit without its records. By default, a busy shard counts as down after a second.
 const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
@@ -164,6 +164,8 @@ impl Client {
         within: Duration,
         bytes_max: u64,
     ) -> Result<Rows, ClickHouseError> {
+        // The server's time limit is at least a second later than the caller's deadline, so the caller normally ends
+        // the read first. A large aggregation spills to disk at a third of the memory limit.
         let query = format!(
             "{READ_SETTINGS}&skip_unavailable_shards={}&max_execution_time={}&max_memory_usage={}&max_bytes_before_external_group_by={}",
             u8::from(shards == Shards::Reachable),
@@ -171,7 +173,7 @@ impl Client {
             self.settings.query_memory_bytes,
             self.settings.query_memory_bytes / 3,
         );
-        // A URL would be too short for long lists.
+        // The statement and its parameters are sent as a form, because long lists would not fit into a URL.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
         let field = |(name, value)| {
             format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
@@ -205,6 +207,8 @@ impl Client {
         let (head, body) = self.http.request(request).await.map_err(|error| self.unreachable(error))?.into_parts();
         let code = head.headers.get("x-clickhouse-exception-code").and_then(|code| code.to_str().ok()?.parse().ok());
         match code {
+            // A success status alone is not enough. Another server at this address could answer 200 to an insert, and
+            // the writer would then release records that were never stored.
             None if head.status.is_success() && head.headers.contains_key("x-clickhouse-summary") => Ok(body),
             None => Err(ClickHouseError::OtherServer {
                 url: service::secret::shown(&self.settings.url).into_owned(),
@@ -246,6 +250,7 @@ impl Client {
             192..=194 | 516 => ClickHouseError::Credentials { user: self.settings.user.clone() },
             164 | 497 => ClickHouseError::Rights(message),
             60 | 81 => ClickHouseError::NoTable(message),
+            // Network errors and timeouts between servers. After these, a read is repeated on the reachable shards.
             32 | 209 | 210 | 279 | 519 => ClickHouseError::Shard(message),
             _ => ClickHouseError::Refused(message),
         }

@@ -83,6 +83,7 @@ impl Commit {
         rows.text(&subject.name());
         rows.extend(run.collector.0.to_le_bytes());
         rows.extend([run.run, run.next_sequence].map(u64::to_le_bytes).as_flattened());
+        // The table has the time of the last row, whereas the range in memory excludes its end.
         rows.extend(
             [run.times.start.0, run.times.end.0.saturating_sub(1), run.longest].map(i64::to_le_bytes).as_flattened(),
         );
@@ -120,6 +121,8 @@ impl Heartbeat {
 
     /// The latest one of each collector.
     pub async fn read_all(client: &Client) -> Result<Vec<Heartbeat>, ClickHouseError> {
+        // Older heartbeats remain until ClickHouse merges them away, so the statement picks the latest itself. Every
+        // shard has a copy, so any reachable shard is enough.
         let table = client.table("collectors");
         let sql = format!(
             "SELECT collector, argMax(name, seen), argMax(complete_until, seen) FROM {table} GROUP BY collector"
@@ -140,6 +143,8 @@ pub(crate) async fn read_runs(
     client: &Client,
     shards: Shards,
 ) -> Result<Vec<(TenantName, Subject, CommittedRun)>, ClickHouseError> {
+    // A run has a row for each commit and shard until ClickHouse merges them. Only minima and maxima are taken, so a
+    // commit that was published twice, or has reached only some shards, gives the same result.
     let sql = format!(
         "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest), \
          toUInt32(max(expires)) FROM {} GROUP BY tenant, signal, collector, run",
@@ -168,6 +173,8 @@ pub async fn committed_position(
     let (collector, signal) = (parameters.number("UInt32", collector.0), parameters.text(signal.name()));
     let table = client.table("commits");
     let sql = format!("SELECT max(next_sequence) FROM {table} WHERE collector = {collector} AND signal = {signal}");
+    // The read needs every shard. A commit may have reached only some of them, and a position that is too low would
+    // make the writer store visible records again.
     let found = client.look_up(&Statement { sql, parameters }, Shards::All, |row| row.u64()).await?;
     Ok(found.into_iter().max().map_or(0, record_store::position_of))
 }

@@ -85,6 +85,7 @@ impl<'a> Translator<'a> {
         let before = self.parameters.clone();
         self.is_exact = true;
         let sql = self.bound(filter, bound);
+        // A filter that is too large for ClickHouse is treated as untranslatable, which is slow but correct.
         if sql.len() as u64 > CONDITION_BYTES_MAX || !self.parameters.fit() {
             self.parameters = before;
             return Condition { sql: bound.unknown(), is_exact: false };
@@ -114,6 +115,7 @@ impl<'a> Translator<'a> {
             Filter::All => return ALL.to_owned(),
             Filter::And(all) => return all_of(all.iter().map(|one| self.bound(one, bound))),
             Filter::Or(all) => return any_of(all.iter().map(|one| self.bound(one, bound))),
+            // A record may match a negation unless it surely matches the operand, and the reverse.
             Filter::Not(inner) => {
                 return not(&self.bound(inner, if bound == Bound::Maybe { Bound::Surely } else { Bound::Maybe }));
             }
@@ -148,6 +150,7 @@ impl<'a> Translator<'a> {
             },
             Field::Body | Field::Record(RecordField::Name) if bound == Bound::Maybe => Some(self.has_words(filter)),
             Field::Body => self.surely_has_word(filter),
+            // An attribute without a scope may belong to the record or to its stream.
             Field::Attribute(key) if bound == Bound::Maybe => {
                 Some(any_of([self.may_have(key, filter), self.of_streams(filter)?]))
             }
@@ -173,6 +176,7 @@ impl<'a> Translator<'a> {
             Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, own)| **own == verdict).map(|(id, _)| id))
         };
         let (passed, failed) = (with(true), with(false));
+        // The list has all streams of the range, so excluding those that fail equals naming those that pass.
         match (passed.len(), failed.len()) {
             (0, _) => Some(NONE.to_owned()),
             (_, 0) => Some(ALL.to_owned()),
@@ -218,6 +222,8 @@ impl<'a> Translator<'a> {
             .iter()
             .chain(&pieces)
             .map(|word| format!("position(lower(severity_text), {}) > 0", self.parameters.text(word)));
+        // ClickHouse neither folds Unicode nor reads escapes. So a text with a backslash, or with anything but
+        // printable ASCII, always counts as a possible match.
         let by_text = any_of([all_of(has), r"match(severity_text, '[^ -\\[\\]-~]')".to_owned()]);
         Some(any_of([by_name, all_of(["notEmpty(severity_text)".to_owned(), by_text])]))
     }
@@ -229,6 +235,7 @@ impl<'a> Translator<'a> {
             Filter::Text { term, .. } if is_id(&term.text) => vec![term.text.to_ascii_lowercase()],
             _ => whole_values(filter)?.iter().map(ToString::to_string).collect(),
         };
+        // An id is shown in lower-case hex, and all zeros stand for no id. Any other text can equal no id.
         let is_possible =
             |id: &&String| is_id(id) && **id == id.to_ascii_lowercase() && id.bytes().any(|digit| digit != b'0');
         let ids = Vec::from_iter(ids.iter().filter(is_possible).filter_map(|id| hex::decode(id).ok()));
@@ -260,6 +267,8 @@ impl<'a> Translator<'a> {
     fn may_have(&mut self, key: &str, filter: &Filter) -> String {
         let value = match (filter, whole_values(filter)) {
             (_, Some(values)) => {
+                // Only strings can be compared by their stored text. A number may be spelled differently, and a nested
+                // value may contain the match, so those kinds are left to the scan.
                 let has_number = values.iter().any(|value| Literal::number(value).is_some());
                 let by_text = format!("value IN {}", self.parameters.texts(values.iter().map(|value| &**value)));
                 format!(
@@ -303,6 +312,8 @@ impl<'a> Translator<'a> {
     }
 
     fn compared(&mut self, value: &str, comparison: Comparison, number: f64, bound: Bound) -> String {
+        // The margin widens the range for possible matches and narrows it for sure ones. Values at the boundary are
+        // thus left to the scan, and strict comparisons need no operator of their own.
         let margin = (number.abs() * TOLERANCE).max(TOLERANCE) * if bound == Bound::Maybe { 1.0 } else { -1.0 };
         let (operator, limit) = match comparison {
             Comparison::Less | Comparison::LessOrEqual => ("<=", number + margin),

@@ -41,7 +41,7 @@ pub struct Document {
     name: &'static str,
     number: u64,
     content: Option<Bytes>,
-    /// When it was last read or written. Versions that were read before say nothing new.
+    /// When it was last read or written. A list of versions that was read earlier is too old to refresh it.
     known_at: Option<Instant>,
 }
 
@@ -58,10 +58,13 @@ impl Documents {
 
     /// The newest version of a document, as it was read lately and after `since`.
     async fn newest_of(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
+        // All documents share one cached list. A list from before the caller's last read or write is not used: after a
+        // lost write it would lack the winner's version, and the caller would try the same number again.
         let is_fresh = |all: &&Versions| all.read_at.elapsed() < VERSIONS_AGE_MAX && Some(all.read_at) > since;
         if let Some(all) = self.newest.lock().as_ref().filter(is_fresh) {
             return Ok(all.by_name.get(name).copied().unwrap_or(0));
         }
+        // The time is taken before the read, because the response may lack any change that is made while it runs.
         let (read_at, table) = (Instant::now(), self.client.table("documents"));
         let statement = Statement::plain(format!(
             "SELECT name, max(number) FROM {table} WHERE shard = 0 GROUP BY name {ON_FIRST_SHARD}"
@@ -86,10 +89,11 @@ impl Document {
         self.content.as_ref()
     }
 
-    /// Reads the version that another collector has written, unless that was within the last second.
+    /// Reads the newest version. It may miss one that another collector has written within the last second.
     pub async fn refresh(&mut self) -> Result<(), ClickHouseError> {
         if self.all.newest_of(self.name, self.known_at).await? != self.number {
             let read = |row: &mut RowReader<'_>| Some((row.u64()?, Some(Bytes::copy_from_slice(row.bytes()?))));
+            // If a number has two rows, the lowest nonce wins. `try_write` applies the same rule.
             let newest = self.select("number, content", "ORDER BY number DESC, nonce LIMIT 1", read).await?;
             (self.number, self.content) = newest.into_iter().next().unwrap_or_default();
         }
@@ -102,6 +106,8 @@ impl Document {
     /// # Errors
     /// The change may have been made all the same.
     pub async fn try_write(&mut self, content: Bytes) -> Result<bool, ClickHouseError> {
+        // ClickHouse reports success for an insert that it drops as a duplicate. So the row carries a random nonce, and
+        // the writer reads the version back to learn whose row was kept.
         let (number, nonce, mut row) = (self.number + 1, service::clock::random_u64(), Vec::new());
         row.text(self.name);
         row.extend(number.to_le_bytes());
@@ -109,7 +115,9 @@ impl Document {
         row.extend(nonce.to_le_bytes());
         row.bytes(&content);
         let sql = format!("INSERT INTO {} FORMAT RowBinary", self.all.client.table("documents"));
-        // A server that crashed may know a token without its row. The second token is the same for all collectors.
+        // A server that has crashed may remember a token although it has lost the row. It would then drop every insert
+        // of this number. The second attempt uses another token, which is again the same for all collectors, so
+        // ClickHouse still keeps only one of their rows.
         for attempt in 0..2 {
             let token = format!("insert_deduplication_token={}-{number}-{attempt}", self.name);
             self.all
@@ -119,7 +127,9 @@ impl Document {
             let versions =
                 self.select("number, nonce", "ORDER BY number, nonce", |row| Some((row.u64()?, row.u64()?))).await?;
             self.known_at = Some(Instant::now());
-            // A process that slept may find its token forgotten.
+            // ClickHouse remembers only recent tokens, so it may accept a long outdated number from a process that was
+            // suspended. The real row of that number may have been replaced by then, and this one must not pass as the
+            // winner.
             if versions.last().is_some_and(|(newest, _)| *newest >= number + VERSIONS_KEPT) {
                 return Ok(false);
             }

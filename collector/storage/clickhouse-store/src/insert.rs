@@ -25,7 +25,9 @@ use text_index::Splitter;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
 
 pub(crate) const HOUR_SECONDS: u32 = 3_600;
-/// Streams, series and commits are kept this much longer than their data, for queries that are running.
+/// Streams, series and commits are kept this much longer than their data, for queries that are running. It must exceed
+/// an hour: a stream or series is stored once an hour, with an expiry from its first row, and has to outlive all rows
+/// of that hour.
 pub(crate) const GRACE: Duration = Duration::from_secs(2 * HOUR_SECONDS as u64);
 
 /// The streams that a writer has stored, each with its tenant and an hour.
@@ -79,10 +81,12 @@ impl Insert {
         retention: &TenantRetention<'_>,
         known: &mut KnownStreams,
     ) {
+        // Forgetting is safe. It only costs repeated rows in `streams`, which ClickHouse merges.
         if known.0.len() >= KNOWN_STREAMS_MAX {
             known.0.clear();
         }
         let (records, longest) = (&resolved.records, retention.longest().saturating_add(GRACE));
+        // The id of a stream is a hash of its texts, so all collectors agree on it without coordination.
         let streams = Vec::from_iter(records.streams.iter().map(|stream| {
             let texts = stream_text::write(stream);
             let id = xxh3_64_with_seed(texts.scope.as_bytes(), xxh3_64(texts.resource.as_bytes()));
@@ -100,6 +104,8 @@ impl Insert {
             let (time, (stream, service, sender, keep, texts)) =
                 (resolved.time[row], &streams[records.stream[row] as usize]);
             let after = |keep: Duration| seconds_of(Timestamp(time).saturating_add(keep));
+            // A stream is stored once for each hour in which it has records, so that a query can list the streams of
+            // its range. The comparison with the previous record saves most lookups in the set.
             let hour = hour_of(Timestamp(time));
             if last.replace((*stream, hour)) != Some((*stream, hour)) && known.0.insert((tenant.clone(), *stream, hour))
             {
@@ -113,7 +119,10 @@ impl Insert {
             }
             let Insert { signal, collector, .. } = *self;
             let expires = match after(keep.of_severity(Severity(resolved.severity[row]))) {
+                // The record was deleted in the embedded store, but is still in the write-ahead log.
                 _ if self.deleted.binary_search(&resolved.sequence[row]).is_ok() => seconds_of(Timestamp::MIN),
+                // In a move, a span that has outlasted its own retention belongs to a failed trace. With its own expiry
+                // it would vanish at once, and leave a gap in that trace.
                 own if signal == Signal::Spans && own < seconds_of(self.outlasted) => {
                     own.max(after(keep.of_severity(Level::Error.lowest())))
                 }
@@ -130,6 +139,8 @@ impl Insert {
             };
             rows::write(&mut self.records, ctx, &resolved, row);
             ends.push(self.records.len() - start);
+            // The commit must outlive every row that it makes visible, so it gets the longest retention. Its longest
+            // duration tells queries how far before their range a span may have begun.
             let all = extent.get_or_insert(CommittedRun::at(time));
             all.cover(time, after(longest));
             all.longest = all.longest.max(records.spans.duration.get(row).copied().unwrap_or(0));
@@ -155,6 +166,7 @@ impl Insert {
 
     /// Gives the request that was added last a hash, by which [`Insert::drop_retries`] finds its copy at another collector.
     pub fn identify_request(&mut self, tenant: &TenantName, hash: u128, received: Timestamp) {
+        // The table of claims has no tenant column, and equal requests of two tenants are not retries.
         let hash = hash ^ xxh3_128(tenant.as_str().as_bytes());
         let (bytes, sequence) = self.last.clone();
         self.requests.extend((!bytes.is_empty()).then_some((StoredRequest { hash, received, sequence }, bytes)));
@@ -174,6 +186,9 @@ impl Insert {
         if stored.is_empty() {
             return Ok(0);
         }
+        // Rebuild the rows without the dropped requests. The bytes between two ranges belong to requests without a
+        // hash, and always stay. The ranges are updated, because a failed insert calls this method again. The tenants
+        // stay too, so the claims are committed even if no record is left.
         let (all, mut copied) = (std::mem::take(&mut self.records), 0);
         for (request, bytes) in std::mem::take(&mut self.requests) {
             self.records.extend_from_slice(&all[std::mem::replace(&mut copied, bytes.end)..bytes.start]);
@@ -203,6 +218,7 @@ impl Insert {
 
     /// Sends the records. After an error, any of them may be stored or arrive later, so the next attempt needs another run.
     pub async fn send(&self, client: &Client, run: Run) -> Result<(), ClickHouseError> {
+        // Streams need no run and no commit. A repeated or leftover stream adds no record to any result.
         if !self.streams.is_empty() {
             let columns = "tenant String, signal String, hour UInt32, stream UInt64, resource String, scope String, expires UInt32";
             insert_copies(client, "streams", (columns, ""), &self.streams).await?;
@@ -228,7 +244,8 @@ impl Insert {
     /// Appends their marks to the rows of a request, which begin at `start` and end at `ends` from there.
     fn add_marks(&mut self, mut resolved: ResolvedRecords, start: usize, ends: &[usize]) {
         let (rows, out) = (self.records.split_off(start), &mut self.records);
-        // Batches are sorted by time. Their sequences then tell the rows.
+        // The marks are computed from batches, which reorder the records by time. Each sequence is replaced with the
+        // index of its row, so that a record in a batch leads back to its encoded bytes.
         resolved.sequence = (0..ends.len() as u64).collect();
         let streams = std::mem::take(&mut resolved.records.streams).into_iter().map(Arc::new).collect();
         let mut splitter = Splitter::new();
@@ -274,12 +291,14 @@ pub(crate) async fn insert_rows(
     if rows.is_empty() {
         return Ok(());
     }
-    // After a start without ClickHouse, the quorum is not known yet.
+    // After a start without ClickHouse, the quorum is not known yet. Without it, the rows could be committed before all
+    // replicas have them.
     if client.cluster.get().is_none() {
         check_tables(client).await?;
     }
     let columns =
         Vec::from_iter(columns.map(|(name, kind, _)| format!("{name} {}", kind.replace('\'', "\\'")))).join(", ");
+    // The run is part of the statement, not of the encoded rows. A retry can thus send the same bytes in a new run.
     let run = run.map_or_else(String::new, |run| format!(", toUInt64({})", run.0));
     let sql = format!("INSERT INTO {} SELECT *{run} FROM input('{columns}') FORMAT RowBinary", client.table(table));
     client.execute(&sql, Some(tokio::task::block_in_place(|| compressed(rows)))).await
@@ -293,6 +312,8 @@ pub(crate) async fn insert_copies(
     rows: &[u8],
 ) -> Result<(), ClickHouseError> {
     let (table, copies) = (client.table(table), client.table("copies"));
+    // These tables are sharded by `copy`. Each row is repeated for every number in the view `copies`, so that every
+    // shard receives it.
     let copy = format!("arrayJoin(assumeNotNull((SELECT groupArray(copy) FROM {copies})))");
     let sql = format!("INSERT INTO {table} SELECT *, {more}{copy} FROM input('{columns}') FORMAT RowBinary");
     client.execute(&sql, Some(compressed(rows))).await

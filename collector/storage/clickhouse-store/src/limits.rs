@@ -17,18 +17,22 @@ pub(crate) const LOOKUP_BYTES_MAX: u64 = 64 * MIB;
 pub(crate) const ERROR_BYTES_MAX: usize = 600;
 /// How often a query that waits for ClickHouse checks its deadline and its caller.
 pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(20);
-/// Results are marked as incomplete when the commits were last read longer ago.
+/// Results are marked as incomplete when the commits were last read longer ago. The commits are read twice a second. A
+/// lower value would mark results after a single slow read, and a higher one would hide an outage for longer.
 pub(crate) const COMMITS_AGE_MAX: Duration = Duration::from_secs(5);
 /// Failed reads are logged at most this often.
 pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// An insert is full with this many bytes of rows, before compression.
+/// An insert is full with this many bytes of rows, before compression. A lower value makes more parts for ClickHouse to
+/// merge. A higher one holds more memory until the insert has succeeded.
 pub(crate) const INSERT_BYTES: u64 = 16 * MIB;
 /// It is also full with this many tenants, so that its commit stays small.
 pub(crate) const INSERT_TENANTS_MAX: usize = 256;
-/// A writer waits this long for a collector that has claimed one of its requests, and then stores its own copy.
+/// A writer waits this long for a collector that has claimed one of its requests, and then stores its own copy. With a
+/// lower value, a request is stored twice whenever the other collector is that slow to commit. With a higher one, the
+/// claim of a crashed collector delays this writer for longer, and after ten seconds its records count as overdue.
 pub(crate) const CLAIM_WAIT: Duration = Duration::from_secs(6);
-/// How often it checks meanwhile.
+/// How often a waiting writer reads the claims and the commits again.
 pub(crate) const CLAIM_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A writer forgets which streams it has stored when it knows this many, and stores them again.
 pub(crate) const KNOWN_STREAMS_MAX: usize = 200_000;
@@ -43,9 +47,11 @@ pub(crate) const CACHED_STREAMS_BYTES_MAX: u64 = 8 * MIB;
 pub(crate) const STREAMS_PER_PARAMETER_MAX: usize = 4_000;
 /// Most words of a term that are looked for: the longest ones.
 pub(crate) const TERM_WORDS_MAX: usize = 8;
-/// A filter with more parameters, a longer parameter or longer SQL stays out of the statement.
+/// A filter with more parameters stays out of the statement.
 pub(crate) const PARAMETERS_MAX: usize = 500;
+/// A filter with a longer parameter stays out of the statement. ClickHouse limits one to 128 KiB.
 pub(crate) const PARAMETER_BYTES_MAX: u64 = 120 * KIB;
+/// A filter with longer SQL stays out of the statement.
 pub(crate) const CONDITION_BYTES_MAX: u64 = 64 * KIB;
 
 /// Counts are read and passed on in portions of about this size.
@@ -54,18 +60,22 @@ pub(crate) const PORTION_BYTES: u64 = 512 * KIB;
 pub(crate) const GROUPS_MAX: usize = 500_000;
 /// The same for groups by pattern, since a statement then names a record of each.
 pub(crate) const PATTERNS_MAX: usize = 100_000;
-/// The longest spans of some traces are looked for among this many spans for each trace.
+/// The longest spans of some traces are looked for among this many spans for each trace. If those belong to too few
+/// traces, no threshold is found, and the scan fetches all matches.
 pub(crate) const SPANS_PER_SLOW_TRACE: usize = 50;
-/// Most deletes of one tenant and signal whose data has not expired. Further ones are refused.
+/// Most deletes of one tenant and signal whose data has not expired. Further ones are refused. A read names all deletes
+/// of its range in one parameter, so this must not exceed `NUMBERS_PER_PARAMETER_MAX`.
 pub(crate) const DELETES_MAX: usize = 4_000;
 /// A read holds the ids of all deleted data in its range. A delete is refused unless a read has this much memory for each.
 pub(crate) const DELETED_ID_BYTES: u64 = 256;
 /// A lookup of other collectors' spans fetches at most this many. The next one fetches further ones.
 pub(crate) const REMOTE_SPANS_MAX: usize = 100_000;
-/// Most 64-bit numbers in one parameter.
+/// Most 64-bit numbers in one parameter. At up to 21 bytes each they take 84,000 bytes, within the 128 KiB that
+/// ClickHouse allows.
 pub(crate) const NUMBERS_PER_PARAMETER_MAX: usize = 4_000;
 
-/// A writer forgets which series it has stored when it knows this many, and stores them again.
+/// A writer forgets which series it has stored when it knows this many, and stores them again. A series counts once for
+/// each hour and kind. With more active series than this, labels are written with most inserts.
 pub(crate) const KNOWN_SERIES_MAX: usize = 1_800_000;
 /// Most series whose samples are fetched at once. Fewer are taken for a long range.
 pub(crate) const SERIES_PER_READ_MAX: usize = 2_000;
@@ -78,7 +88,9 @@ pub(crate) const SERIES_BYTES_MAX: u64 = 256 * MIB;
 /// ClickHouse ends a read of series after this time. The deadline of the query ends it sooner, by closing the connection.
 pub(crate) const SERIES_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The versions of all shared documents are read at most this often.
+/// The versions of all shared documents are read at most this often. This is also the longest time for which a refresh
+/// can miss another collector's change.
 pub(crate) const VERSIONS_AGE_MAX: Duration = Duration::from_millis(700);
-/// A document keeps this many versions.
+/// A document keeps this many versions. A writer must find its own version when it reads it back, even if others have
+/// followed. The sorting key of the table `documents` has the same number.
 pub(crate) const VERSIONS_KEPT: u64 = 32;

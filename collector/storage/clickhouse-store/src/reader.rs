@@ -84,13 +84,18 @@ impl ClickHouseStore {
         &self,
         id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
     ) -> Result<(), ClickHouseError> {
+        // The time is taken before the read, because the response may lack any commit that is published while it runs.
         let (read_at, client) = (Some(self.0.clock.monotonic()), &self.0.client);
+        // After a start without ClickHouse, the cluster is not known yet. Snapshots need it to name the local tables.
         if client.cluster.get().is_none() {
             check_tables(client).await?;
         }
         let mut all: HashMap<(TenantName, Subject), Vec<CommittedRun>> = HashMap::new();
+        // Every shard has a copy of the commits, so queries can continue while a shard is down.
         let mut runs = read_runs(client, Shards::Reachable).await?;
-        // Without any reachable shard, ClickHouse returns no rows and no error. A shard that was added lacks the earlier commits.
+        // Two results cannot be trusted. Without any reachable shard, ClickHouse returns no rows and no error. And a
+        // shard that was added later lacks the earlier commits, which shows as a known run that is missing before its
+        // expiry. A read of all shards then gives either the whole list or an error.
         if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
             runs = read_runs(client, Shards::All).await?;
         }
@@ -101,6 +106,7 @@ impl ClickHouseStore {
             all.into_iter().filter_map(|((name, subject), runs)| Some(((id_of(&name)?, subject), (name, runs.into()))));
         let new = Committed { runs: runs.collect(), read_at };
         let mut committed = self.0.committed.write();
+        // Refreshes can overlap. A slow one must not replace a newer result, which would hide visible rows again.
         if committed.read_at <= read_at {
             *committed = new;
         }
@@ -131,6 +137,7 @@ impl ClickHouseStore {
                 .unwrap_or_default()
         };
         let ((tenant, runs), (_, deletes)) = (of(Subject::Stored(signal)), of(Subject::Deleted(signal)));
+        // Old commits still give a consistent snapshot, but it may lack recent data and recent deletes.
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
         let (now, is_incomplete) = (shared.clock.now(), Arc::new(is_stale.into()));
         View { shared, signal, tenant, runs, deletes, now, is_incomplete, stream_lists: Arc::default() }
@@ -144,6 +151,8 @@ impl View {
 
     /// The conditions for the tenant's rows that some runs have committed, and that have not expired.
     fn committed_by(&self, runs: &[CommittedRun], parameters: &mut Parameters) -> [String; 3] {
+        // `transform` maps the run of a row to the end of its committed sequences. An unknown run maps to 0, which
+        // hides all its rows. The expiry is tested too, because ClickHouse removes expired rows only in later merges.
         let ids = parameters.long_list(runs.iter().map(|run| run.run));
         let ends = parameters.long_list(runs.iter().map(|run| run.next_sequence));
         [
@@ -160,6 +169,8 @@ impl View {
             Ok(rows) => return Some(rows),
             Err(error) => error,
         };
+        // ClickHouse does not report a shard that it has skipped. So a read of data first demands all shards, and its
+        // failure marks the snapshot as incomplete. Only then is the read repeated on the reachable ones.
         self.note_failure(&error);
         let may_skip = shards == Shards::All && matches!(error, ClickHouseError::Shard(_));
         may_skip.then(|| self.fetch(statement, Shards::Reachable, bytes_max, watch))?
@@ -195,6 +206,8 @@ impl View {
                 let Rows { mut bytes, rest } = response;
                 let mut input = RowReader(&bytes);
                 rows += take(&mut input)? as u64;
+                // A portion may end within a row. Those bytes are kept for the next portion; at the end of the response
+                // they are an error.
                 let used = bytes.len() - input.0.len();
                 used_bytes += bytes.drain(..used).len() as u64;
                 let left = bytes.len() as u64;
@@ -216,6 +229,8 @@ impl View {
 
     /// Waits on the calling thread. `None` when the watch has ended the work.
     fn watched<T>(&self, work: impl Future<Output = T>, watch: &dyn FetchWatch) -> Option<T> {
+        // The watch can only be polled. Returning drops the request, and the closed connection cancels the read in
+        // ClickHouse.
         self.wait(async {
             let mut work = std::pin::pin!(work);
             loop {

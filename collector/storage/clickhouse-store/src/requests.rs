@@ -50,6 +50,8 @@ pub(crate) async fn claim(
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashSet<u128>, ClickHouseError> {
+    // The claims must be stored before the first read. If two writers both read first, neither would see the other, and
+    // both would store the request.
     store(client, run, requests.iter().copied()).await?;
     let (deadline, mut announced) = (Instant::now() + CLAIM_WAIT, HashSet::new());
     loop {
@@ -57,9 +59,14 @@ pub(crate) async fn claim(
         let [claimed, committed] = [CopyState::Claimed, CopyState::Committed].map(|wanted| {
             copies.iter().filter(|(_, state)| **state == wanted).map(|((hash, _), _)| *hash).collect::<HashSet<_>>()
         });
+        // A request with a committed copy is dropped whatever its other claimants do, so only the remaining claims are
+        // worth waiting for. A claimant that has crashed never commits. At the deadline this writer therefore keeps its
+        // own copy, and risks a duplicate rather than a loss.
         if claimed.is_subset(&committed) || Instant::now() >= deadline {
             return Ok(committed);
         }
+        // Announce the wait, once for each request. Otherwise two writers that see each other's claims would both wait
+        // until the deadline, and then both store the request.
         let new = requests.iter().filter(|one| claimed.contains(&one.hash) && announced.insert(one.hash));
         let waiting = Vec::from_iter(new.map(|one| StoredRequest { sequence: WAITING, ..*one }));
         store(client, Run(own.0.into()), waiting.into_iter()).await?;
@@ -90,12 +97,16 @@ async fn other_copies(
     requests: &[StoredRequest],
     window: Duration,
 ) -> Result<HashMap<(u128, Timestamp), CopyState>, ClickHouseError> {
+    // Fetch all claims with these hashes. The read needs every shard, because a missed claim means a duplicate.
     let mut copies = Vec::new();
     for requests in requests.chunks(NUMBERS_PER_PARAMETER_MAX) {
         let mut parameters = Parameters::default();
+        // The table is sorted and sharded by the lower half of the hash. The upper half is in `checksum`, and is
+        // compared after the fetch.
         let hashes = parameters.list("UInt64", requests.iter().map(|request| request.hash & u128::from(u64::MAX)));
         let earliest = requests.iter().map(|request| request.received).min().unwrap_or_default();
-        // With a margin for the clocks.
+        // A copy was received at most one window earlier, and stored after that. The second window is a margin, because
+        // `stored` comes from the clock of ClickHouse. The bound skips the older partitions.
         let since = parameters.time(earliest.saturating_sub(2 * window).0);
         let table = client.table("requests");
         let sql = format!(
@@ -107,6 +118,8 @@ async fn other_copies(
         };
         copies.extend(client.look_up(&Statement { sql, parameters }, Shards::All, copy).await?);
     }
+    // Equal bytes count as a retry only within the window. Arrival times are compared, not insert times, so a backlog
+    // after an outage does not change the result.
     let received: HashMap<u128, Timestamp> = requests.iter().map(|request| (request.hash, request.received)).collect();
     copies.retain(|(copy, run)| {
         let apart = received.get(&copy.hash).map(|time| Duration::from_nanos(time.0.abs_diff(copy.received.0)));
@@ -116,20 +129,31 @@ async fn other_copies(
     if copies.is_empty() {
         return Ok(states);
     }
+    // Find how far each run is committed. The commits are read anew, since the wait must end as soon as the other
+    // writer commits. A run has a row for each tenant, and the highest sequence among them counts.
     let mut runs: HashMap<u64, (CollectorId, u64)> = HashMap::new();
     for (_, _, run) in read_runs(client, Shards::All).await? {
         let (_, next) = runs.entry(run.run).or_insert((run.collector, 0));
         *next = run.next_sequence.max(*next);
     }
+    // Classify each row. The order of the arms matters.
     for (copy, run) in copies {
         let state = match runs.get(&run) {
+            // The tie-break: a waiting collector with a higher id yields to this one. This arm also takes this
+            // collector's own announcements. A waiting collector with a lower id ends up as `Claimed` below.
             _ if copy.sequence == WAITING && run >= own.0.into() => CopyState::Yielded,
+            // The claim is from an earlier run of this collector. Retries at the same collector are recognised during
+            // ingestion, not here.
             Some((collector, _)) if *collector == own => continue,
             Some((_, next)) if copy.sequence < *next => CopyState::Committed,
-            // It is from a failed run of this collector. A committed one may be from the original of a restored data directory.
+            // A run that failed before its first commit has no known collector, but the identical arrival time shows
+            // that the claim is this collector's. Waiting for it would be in vain. Committed claims are tested first: a
+            // restored data directory replays requests with their original arrival times under a new id, and must drop
+            // those that the original has stored.
             _ if received[&copy.hash] == copy.received => continue,
             Some(_) | None => CopyState::Claimed,
         };
+        // One copy can have several rows: a claim for each attempt, and the announcement of a wait.
         let known = states.entry((copy.hash, copy.received)).or_insert(state);
         *known = state.max(*known);
     }

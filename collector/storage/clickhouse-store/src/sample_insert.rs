@@ -50,6 +50,7 @@ impl SampleInsert {
         all: &FetchedSeries,
         known: &mut KnownSeries,
     ) {
+        // Forgetting is safe. It only costs repeated rows in `series`, which ClickHouse merges.
         if known.0.len() >= KNOWN_SERIES_MAX {
             known.0.clear();
         }
@@ -59,6 +60,8 @@ impl SampleInsert {
         };
         let mut extent = self.tenants.get(tenant).copied();
         let mut write = |kind: u8, (time_ms, start_ms): (i64, i64), value: f64, detail: &[u8]| {
+            // Samples carry only the id of their series. The labels are stored once for each hour and kind, which is
+            // how queries find the series of a range.
             let hour = time_ms.div_euclid(HOUR_MS);
             let key = [id, hour.cast_unsigned(), kind.into()].map(u64::to_le_bytes);
             let hash = || xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes()));
@@ -110,6 +113,7 @@ impl SampleInsert {
     /// Sends the rows so far, and drops them. After an error, any of them may be stored or arrive later, so all samples of the insert
     /// must be sent again in another run.
     pub async fn send(&mut self, client: &Client, run: Run) -> Result<(), ClickHouseError> {
+        // Rows of `series` have no run, so a failed insert can leave a listed series without visible samples.
         insert_rows(client, "series", SERIES.into_iter(), None, &std::mem::take(&mut self.series)).await?;
         insert_rows(client, "samples", SAMPLES.into_iter(), Some(run), &std::mem::take(&mut self.samples)).await
     }
@@ -118,6 +122,7 @@ impl SampleInsert {
     pub fn commit(&self, run: Run) -> Commit {
         let mut commit = Commit::default();
         for (tenant, extent) in &self.tenants {
+            // All samples of the insert share one sequence, and a commit names the first sequence that it excludes.
             let run =
                 CommittedRun { collector: self.collector, run: run.0, next_sequence: self.sequence + 1, ..*extent };
             commit.push(tenant.as_str(), Subject::Stored(Telemetry::Metrics), run);

@@ -148,7 +148,8 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         let local = format!("{name}{}", if cluster.is_some() { "_local" } else { "" });
         let engine = format!("{}{engine}({argument})", if on_cluster.is_empty() { "" } else { "Replicated" });
         let (table, columns) = (create("TABLE", &local), columns.join(",\n    "));
-        // Of two inserts of one version, the second is dropped. Replicated tables do that by default.
+        // The compare-and-swap of documents needs ClickHouse to drop the second insert of a version. Replicated tables
+        // deduplicate by default; other tables only with this setting.
         let window = if name == "documents" { ", non_replicated_deduplication_window = 1000" } else { "" };
         all.push(format!("{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}{window}"));
         all.extend(cluster.map(|cluster| {
@@ -156,6 +157,8 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
             format!("{} AS `{database}`.{local}\nENGINE = {engine}", create("TABLE", name))
         }));
     }
+    // A distributed table picks the shard by the remainder of its key modulo the total weight. One copy for each
+    // remainder therefore reaches every shard, whatever the weights are.
     let copies = cluster.map_or_else(
         || "1".to_owned(),
         |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
@@ -166,7 +169,7 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         all.push(format!("{} AS\n{}", create("VIEW", name), view(database, &deleted, signal)));
     }
     all.push(format!("{} AS\n{}", create("VIEW", "metrics"), view_of_samples(database, &deleted)));
-    // The last one, so that it shows that all others exist.
+    // This view is created last, so its presence proves that all tables exist. An interrupted creation is repeated.
     let (view, cluster) = (create("VIEW", "schema_version"), cluster.unwrap_or_default());
     all.push(format!("{view} AS\nSELECT toUInt32({VERSION}) AS version, '{cluster}' AS cluster"));
     all
@@ -195,6 +198,9 @@ fn tables() -> [Table; 11] {
             },
         }
     };
+    // Spans are sharded by trace id, so that each shard can pair the spans of its traces. Samples and series share
+    // their key, so that each shard can join them. A document's version replaces the one that is 32 numbers older; that
+    // modulus must equal `VERSIONS_KEPT`.
     [
         records(Signal::Logs),
         records(Signal::Spans),
@@ -386,6 +392,7 @@ pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError>
     let found = client.look_up(&statement, Shards::All, |row| Some((row.u32()?, row.text()?.to_owned()))).await?;
     match found.into_iter().next().unwrap_or_default() {
         (VERSION, cluster) if cluster.is_empty() || is_identifier(&cluster) => {
+            // The quorum is stored first, because inserts take a known cluster to mean that the quorum is known too.
             if !cluster.is_empty() {
                 client.quorum.store(quorum_of(client, &cluster).await?, Ordering::Relaxed);
             }
@@ -415,9 +422,11 @@ async fn quorum_of(client: &Client, cluster: &str) -> Result<u64, ClickHouseErro
         if !is_internal {
             return refuse("set internal_replication to true for each shard, or records would be stored twice");
         }
+        // One quorum applies to all shards of an insert. It can mean "all replicas" only if their numbers are equal.
         if !has_quorum && shards.iter().any(|(other, ..)| *other != replicas) {
             return refuse("give all shards the same number of replicas, or set insert_quorum in the user's profile");
         }
+        // Tables that are not replicated would leave each row on one replica, and reads of the others would miss it.
         if is_plain {
             return refuse("create the tables with the SQL of `outrigger data clickhouse-schema --replicated`");
         }
@@ -428,6 +437,7 @@ async fn quorum_of(client: &Client, cluster: &str) -> Result<u64, ClickHouseErro
 
 /// Fails unless every server that an insert needs answers.
 pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
+    // A read of the distributed table needs only one replica of each shard, but an insert with a quorum needs all.
     let table = match client.cluster().filter(|_| client.quorum.load(Ordering::Relaxed) > 0) {
         Some(cluster) => format!("clusterAllReplicas('{cluster}', {})", client.local_table("collectors")),
         None => client.table("collectors"),

@@ -47,16 +47,19 @@ fn push_inner_words(out: &mut String, value: &Value) {
 impl Needed {
     /// For a term whose case is ignored.
     pub(crate) fn of_term(term: &Term) -> Needed {
+        // A number also matches other spellings of itself, so no word can be required.
         if !term.is_open_start && !term.is_open_end && is_respelled_number(&term.text) {
             return Needed::default();
         }
         let folded = fold(&term.text);
         let mut needed = Needed::default();
         for word in words(&folded) {
+            // A word at an open end of the term may be part of a longer word, so the index cannot look it up.
             let (own, all) = (word.as_bytes().as_ptr_range(), folded.as_bytes().as_ptr_range());
             let is_open = (term.is_open_start && own.start == all.start) || (term.is_open_end && own.end == all.end);
             if is_open { &mut needed.pieces } else { &mut needed.words }.push(word.to_owned());
         }
+        // Requiring fewer words only selects more records, which the scan then tests.
         needed.words.sort_by_key(|word| Reverse(word.len()));
         needed.words.truncate(TERM_WORDS_MAX);
         needed

@@ -53,6 +53,8 @@ pub(super) fn count(
     let (view, signal) = (&pages.records.view, pages.records.signal);
     let (plan, mut parameters) =
         pages.translating(judge, watch, |translator| Plan::of(&pages.filter, grouping, signal, translator));
+    // Give up, so that the caller scans the records, if ClickHouse could count nothing or cannot take the statement.
+    // Calls also need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
     let is_whole =
         |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.judged.is_empty() && plan.surely.is_none());
     let plan = plan.filter(|plan| is_whole(plan) && parameters.fit() && plan.surely.as_deref() != Some(NONE))?;
@@ -61,6 +63,9 @@ pub(super) fn count(
     let groups_max = if grouping.spans == SpanCounts::Patterns { PATTERNS_MAX } else { GROUPS_MAX };
     let (judged, mut classes, mut newest, mut total) =
         (Filter::And(plan.judged), GroupClasses::default(), Newest::new(), 0);
+    // Each group arrives with one record that represents it, and the scan's filter tests that record. The records are
+    // renumbered so that their batches keep the order of the groups. A group that fails the filter loses its counts but
+    // keeps its index, so groups and records stay aligned.
     view.fetch_portions(&statement, grouping.bytes_max, watch, |input| {
         let read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_group(row)?)));
         let (rows, mut groups): (Vec<_>, Vec<_>) = read.into_iter().unzip();
@@ -94,6 +99,8 @@ pub(super) fn count(
     } else {
         Vec::new()
     };
+    // The scan still has to fetch two kinds of records: those that may match but were not counted, and the newest
+    // record of each pattern, since ClickHouse has only the hash of a pattern.
     let mut rest = Vec::from_iter(plan.surely.map(|surely| not(&surely)));
     rest.extend(selecting(&newest, &mut parameters)?);
     let rest = (!rest.is_empty()).then(|| Box::new(pages.and(any_of(rest), parameters)) as Box<dyn ExternalPages>);
@@ -102,6 +109,8 @@ pub(super) fn count(
 
 /// Notes the newest record of a group, in the group and in `all`.
 fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
+    // For patterns, the statement puts the time and the id of the newest record where an example would be. The id has
+    // the sequence in its upper half and the collector in its lower half.
     let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
     if let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() {
         let (collector, sequence) =
@@ -133,6 +142,8 @@ pub(super) fn keep_longest(
     judge: Judge<'_>,
     watch: &dyn FetchWatch,
 ) -> Option<(Box<dyn ExternalPages>, u64)> {
+    // The threshold may come only from spans that surely match. A long span that the scan later rejects would raise it,
+    // and real results would be left out.
     let (surely, mut parameters) =
         pages.translating(judge, watch, |translator| translator.translate(&pages.filter, Bound::Surely).sql);
     if pages.records.signal != Signal::Spans || surely == NONE {
@@ -158,10 +169,13 @@ pub(super) fn keep_longest(
             .first()
             .copied()
     };
+    // The threshold is the duration of the last result. With too few matches there is no such row, and the caller scans
+    // all records.
     let before = parameters.number("UInt64", count.checked_sub(1)?);
     let least = number(format!("{durations} ORDER BY longest DESC LIMIT 1 OFFSET {before}"), &parameters)?;
     let least = parameters.number("Int64", least);
     let shorter = number(format!("SELECT toInt64(count()) {matches} AND duration < {least}"), &parameters)?;
+    // Spans that only may match are kept whatever their duration, because the scan has to test and count them.
     Some((
         Box::new(pages.and(any_of([format!("duration >= {least}"), not(&surely)]), parameters)),
         shorter.unsigned_abs(),
@@ -179,6 +193,8 @@ impl Plan {
             if translated.is_exact {
                 exact.push(translated.sql);
             } else if own.iter().all(|field| **field != Field::Body && columns_of(field, signal).is_some()) {
+                // The groups are split by the fields of this condition, so one record decides for its whole group. The
+                // SQL is not used, and its parameters are taken back.
                 translator.parameters = before;
                 fields.extend(own);
                 judged.push(condition.clone());
@@ -254,6 +270,7 @@ impl Plan {
         let keys = Vec::from_iter(names()).join(", ");
         let entries = self.attributes.as_ref().map_or_else(String::new, |sql| format!("{sql} AS entries, "));
         let columns: String = self.columns.iter().map(|column| format!("{column}, ")).collect();
+        // Three levels of grouping: by duration bucket within a time slot, by time slot, and by group.
         let by_duration = format!(
             "SELECT {columns}{entries}materialize(1) AS one, {slot} AS slot, {rounded} AS rounded, any(stream) AS any_stream, \
              min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records, {example} AS slowest \
@@ -269,6 +286,7 @@ impl Plan {
         let record = Vec::from_iter(
             read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| self.value_of(name, kind)),
         );
+        // The limit allows one group more than the maximum, so that the caller can tell a truncated result.
         let sql = format!(
             "SELECT {}, groupArray(counts) FROM ({by_slot}) GROUP BY {keys} ORDER BY sum(slot_records) DESC LIMIT {}",
             record.join(", "),
@@ -292,6 +310,8 @@ impl Plan {
 
 /// The SQL for the shortest duration of the bucket of a duration; see [`record_store::traffic::Durations`].
 pub(super) fn bucket_start(nanos: &str) -> String {
+    // A duration is rounded down to a multiple of 1, 2 or 5 hundredths of its power of ten, for a leading digit of 1, 2
+    // to 4, or 5 to 9. These are the buckets of the embedded store, so both give the same percentiles.
     let decades = Vec::from_iter((3..=18).map(|exponent| 10_i64.pow(exponent).to_string())).join(", ");
     let (nanos, unit) = (format!("greatest({nanos}, 0)"), "unit");
     format!(

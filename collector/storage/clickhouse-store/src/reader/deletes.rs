@@ -56,6 +56,7 @@ impl ClickHouseStore {
         delete: &CommittedDelete,
     ) -> Result<impl Fn(&LabelSet) -> bool, ClickHouseError> {
         let (client, mut parameters) = (&self.0.client, Parameters::default());
+        // Every shard has a copy of the list, and one copy is enough.
         let (table, run) = (client.table("deleted"), parameters.number("UInt64", delete.run));
         let statement = Statement { sql: format!("SELECT id FROM {table} WHERE run = {run} AND copy = 0"), parameters };
         let ids: HashSet<u64> = client.look_up(&statement, Shards::All, |row| row.u64()).await?.into_iter().collect();
@@ -68,11 +69,15 @@ impl View {
     pub(super) fn undeleted(&self, range: TimeRange, parameters: &mut Parameters) -> Option<String> {
         let deletes = Vec::from_iter(self.deletes.iter().filter(|delete| !delete.times.intersect(range).is_empty()));
         deletes.first()?;
+        // Only committed deletes are named, so a list whose insert failed half way hides nothing. Each shard tests its
+        // rows against its own copy of the list.
         let runs = parameters.list("UInt64", deletes.iter().map(|delete| delete.run));
         let listed = format!("FROM {} WHERE run IN {runs}", self.client().local_table("deleted"));
         if self.signal != Telemetry::Metrics {
             return Some(format!("(collector, sequence) NOT IN (SELECT collector, id {listed})"));
         }
+        // A delete of series hides only the samples in its range that were written before it. The series may go on, and
+        // samples that arrive later are visible even if their times are within the range.
         let starts = parameters.list("Int64", deletes.iter().map(|delete| delete.times.start.0));
         let ends = parameters.list("Int64", deletes.iter().map(|delete| delete.times.end.0));
         let bounds = parameters.list("UInt64", deletes.iter().map(|delete| delete.next_sequence));
@@ -90,6 +95,8 @@ impl View {
         times: TimeRange,
         next_sequence: u64,
     ) -> Result<(), DeleteFailure> {
+        // The list and its commit must outlive every row that they hide, or that row would reappear. Without any run
+        // there is nothing to hide.
         let Some(expires) = self.runs.iter().map(|run| run.expires).max() else { return Ok(()) };
         if self.deletes.len() >= DELETES_MAX {
             let message = format!(
@@ -98,6 +105,8 @@ impl View {
             return Err((ErrorClass::TooLarge, message));
         }
         let (Run(run), mut rows, mut commit) = (Run::random(), Vec::new(), Commit::default());
+        // A read may have to hold the lists of all deletes in memory. So the limit applies to their sum, and is checked
+        // before anything is written. A list that is too long would make the tenant's searches fail.
         let mut listed = self.listed_ids().map_err(unwritten)?;
         for (collector, id) in ids {
             listed += 1;
@@ -121,12 +130,14 @@ impl View {
         }
         let delete = CommittedRun { collector: CollectorId(0), run, next_sequence, times, longest: 0, expires };
         commit.push(&self.tenant, Subject::Deleted(self.signal), delete);
+        // The commit follows the list, so the delete takes effect as a whole or not at all.
         let hidden = self.wait(async {
             let columns = "tenant String, signal String, run UInt64, collector UInt32, id UInt64, expires UInt32";
             insert_copies(self.client(), "deleted", (columns, ""), &rows).await?;
             commit.publish(self.client()).await
         });
         hidden.map_err(unwritten)?;
+        // The data is hidden from here on, so the delete succeeds even if ClickHouse refuses to remove the rows.
         self.rewrite(delete);
         Ok(())
     }

@@ -73,6 +73,8 @@ fn sql(pages: &Pages, has_links: bool) -> String {
             has(role)
         )
     };
+    // A family is keyed by its parent. A span contributes a row under its own key if it may be a parent, one under its
+    // parent's key if it may be a child, and one for each span that it links to.
     let mut all = vec![
         members(&key("span_id"), "0", (&has(role::PROXY), &has(role::SENDER)), role::PARENT),
         members(&key("parent_span_id"), &format!("if({}, 3, 1)", has(role::LINKED)), ("0", "0"), role::CHILD),
@@ -80,6 +82,8 @@ fn sql(pages: &Pages, has_links: bool) -> String {
     all.extend(has_links.then(|| members("arrayJoin(links)", "2", ("0", "1"), role::LINKED)));
     let of_shard =
         format!("SELECT family, groupArray(member) AS members FROM ({}) GROUP BY family", all.join(" UNION ALL "));
+    // Each shard counts the families of calls itself. The members of a message's family may be on several shards, so
+    // those families are gathered on the queried server and counted there.
     let counts = if has_links {
         let messages = client.on_each_shard(&format!("{of_shard} HAVING max(is_message) = 1"));
         let messages = format!(

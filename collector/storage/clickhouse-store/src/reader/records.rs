@@ -94,12 +94,15 @@ impl ExternalRecords for Records {
         let (runs, starts) = self.runs_within(range, since)?;
         let mut parameters = Parameters::default();
         let mut conditions = vec![self.visible(&runs, starts, &mut parameters)];
+        // The range was extended backwards by the longest span. Of the records in that extension, only those that were
+        // still running count. A record without a duration counts as one nanosecond long.
         if since > starts.start {
             let end = "toUnixTimestamp64Nano(time) + toInt128(greatest(duration, 1))";
             conditions.push(format!("{end} > {}", parameters.number("Int64", since.0)));
         }
         let (records, condition, streams) = (self.clone(), all_of(conditions), OnceLock::new());
         let all = Pages { records, filter: filter.clone(), condition, parameters, starts, streams };
+        // The SQL may select too much, because the scan tests each fetched record again.
         let (matches, parameters) =
             all.translating(judge, watch, |translator| translator.translate(filter, Bound::Maybe));
         Some(Box::new(all.and(matches.sql, parameters)))
@@ -123,6 +126,8 @@ impl Records {
     /// The runs with records that began in a range and had not ended at `since`, and the times at which those may have begun.
     fn runs_within(&self, range: TimeRange, since: Timestamp) -> Option<(Vec<CommittedRun>, TimeRange)> {
         let within = |run: &CommittedRun| {
+            // The table is sorted by start time. The longest span of a run bounds how early a span that is still
+            // running can have begun.
             let start = Timestamp(since.0.saturating_sub(run.longest)).max(range.start);
             let times = run.times.intersect(TimeRange { start, ..range });
             let has_new =
@@ -139,7 +144,8 @@ impl Records {
         let is_within =
             format!("time >= {} AND time < {}", parameters.time(starts.start.0), parameters.time(starts.end.0));
         let is_kept = self.view.undeleted(starts, parameters);
-        // In this form the index of sequences applies.
+        // Sequences are comparable only within one collector. With a plain comparison for each collector, ClickHouse
+        // can use the index on `sequence` to skip the rows that a live tail has already seen.
         let of_collector = |id: CollectorId| {
             let is_own = format!("collector = {}", parameters.number("UInt32", id.0));
             let is_new = self.after.get(&id).map(|after| format!("sequence > {}", parameters.number("UInt64", after)));
@@ -155,6 +161,7 @@ impl ExternalPages for Pages {
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page> {
         let (view, signal, statement) = (&self.records.view, self.records.signal, self.statement(request));
         let mut response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
+        // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
         let is_whole = response.rest.take().is_none();
         let mut input = RowReader(&response.bytes);
         let mut rows = Vec::new();
@@ -175,6 +182,7 @@ impl ExternalPages for Pages {
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
         let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
         let Some(batches) = batches else { return view.malformed("a record has an invalid value, or no stream") };
+        // A page that was ended by either limit may have a successor. Only a shorter one proves that no record is left.
         let may_follow = !is_whole || rows.len() == request.records_max;
         Some(Page { batches, next: may_follow.then(|| oldest.position()) })
     }
@@ -207,6 +215,7 @@ impl Pages {
         watch: &dyn FetchWatch,
         work: impl FnOnce(&mut Translator<'_>) -> T,
     ) -> (T, Parameters) {
+        // A condition on streams lists the ids that match. A truncated list would lose records, so it is not used.
         let all = || {
             self.records
                 .view
@@ -226,6 +235,8 @@ impl Pages {
 
     fn statement(&self, request: PageRequest) -> Statement {
         let mut parameters = self.parameters.clone();
+        // A page continues after a position, which is unique because it includes the sequence and the collector. The
+        // separate bound on the time lets ClickHouse use the primary key.
         let is_before = request.before.map(|before| {
             let (time, sequence) = (parameters.time(before.time.0), parameters.number("UInt64", before.sequence));
             let collector = parameters.number("UInt32", before.collector.0);

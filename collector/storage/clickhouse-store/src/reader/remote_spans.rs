@@ -30,6 +30,7 @@ impl ClickHouseStore {
             run.collector != own && lookup.starts.iter().any(|range| !range.intersect(run.times).is_empty())
         };
         let runs = Vec::from_iter(view.runs.iter().copied().filter(may_have));
+        // An incomplete view means that the commits have not been read lately, so ClickHouse is probably unreachable.
         if runs.is_empty() || view.is_incomplete.load(Ordering::Relaxed) {
             return;
         }
@@ -52,6 +53,7 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
     let is_within = any_of(lookup.starts.iter().map(|range| {
         format!("(time >= {} AND time < {})", parameters.time(range.start.0), parameters.time(range.end.0))
     }));
+    // These keys must equal those that `key` computes in SQL, where 64-bit arithmetic wraps too.
     let wanted = parameters
         .long_list(lookup.keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)));
     let (own, is) = (key("span_id"), |kind: SpanKind| format!("kind = {}", kind.number()));

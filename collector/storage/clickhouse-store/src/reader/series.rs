@@ -97,6 +97,9 @@ impl ExternalSeries for Series {
         let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
             return Ok(vec![FetchedSeries::default(); series.len()]);
         };
+        // The response size is unknown in advance. The first guess assumes a sample every 15 seconds, and the loop
+        // retries with a quarter of the series until both the statement and the response fit. The caller asks again for
+        // the series that are left.
         let usual_samples = range.end.0.saturating_sub(range.start.0) / 15_000 + 1;
         let mut count = usize::try_from(SAMPLES_PER_READ / usual_samples)
             .unwrap_or(0)
@@ -105,6 +108,7 @@ impl ExternalSeries for Series {
             .max(1);
         loop {
             let mut parameters = Parameters::default();
+            // The ids alone would select the same rows, but the table is sorted by metric name first.
             let names = BTreeSet::from_iter(series[..count].iter().map(|labels| labels.get(NAME_LABEL)));
             let (names, ids) = (parameters.texts(names), parameters.list("UInt64", series[..count].iter().map(id_of)));
             let sql = format!(
@@ -124,7 +128,9 @@ impl ExternalSeries for Series {
             };
             watch.worked(0)?;
             let found = match response.map(|rows| rows.filter(|rows| rows.rest.is_none())) {
+                // The read has failed, and has marked the snapshot as incomplete.
                 None => None,
+                // In this arm and the next, the statement or its response was too large.
                 Some(None) if count == 1 => return Err(too_many("a series has too many samples in this range")),
                 Some(None) => {
                     count = count.div_ceil(4);
@@ -143,8 +149,11 @@ impl ExternalSeries for Series {
 
     fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), DeleteFailure> {
         let Some((runs, mut range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
-        // The other collectors end the totals that last grew within this range, which may be after their last sample.
+        // Other collectors end the totals that last grew within the range of the delete. A total may have grown after
+        // its last stored sample, so the range extends to the requested end, but not into the future.
         range.end.0 = range.end.0.max(last_ms.min(self.0.now.0 / 1_000_000).saturating_add(1));
+        // Sequences of samples are roughly insert times, so one bound serves all collectors. It covers every sample of
+        // the range in this snapshot, and spares later inserts.
         let next_sequence = runs.iter().map(|run| run.next_sequence).max().unwrap_or(0);
         self.0.delete(series.iter().map(|labels| (CollectorId(0), id_of(labels))), range, next_sequence)
     }
@@ -185,6 +194,7 @@ impl Series {
         let source =
             format!("FROM {table} WHERE tenant = {tenant} AND hour BETWEEN {first} AND {last} AND {}", has_kind(kinds));
         let mut listed = Listed { source, parameters, unchecked: Vec::new() };
+        // Equality matchers come first. They narrow the series whose label values a regular expression has to fetch.
         let (exact, patterns): (Vec<_>, Vec<_>) =
             selection.matchers.iter().partition(|matcher| matches!(matcher.test, LabelTest::Equal(_)));
         for matcher in exact.into_iter().chain(patterns) {
@@ -196,10 +206,13 @@ impl Series {
                         let passes = matcher.matches_reporting(&value, &|work| watch.worked(work))?;
                         if passes { &mut passed } else { &mut failed }.push(value);
                     }
-                    // A value that arrives in between would pass `NOT IN`, but its samples are not in this snapshot.
+                    // The shorter list is sent. A value that arrives in between would pass `NOT IN`, but its samples
+                    // are not in this snapshot.
                     if passed.len() <= failed.len() { (passed, false) } else { (failed, true) }
                 }
             };
+            // The list is tried on a copy of the parameters. If it is too long for ClickHouse, the matcher is applied
+            // to the fetched labels instead.
             let mut parameters = listed.parameters.clone();
             let (value, values) =
                 (value_of(&matcher.name, &mut parameters), parameters.texts(values.iter().map(|value| &**value)));
@@ -210,6 +223,8 @@ impl Series {
                 listed.unchecked.push(matcher);
             }
         }
+        // A delete leaves the rows of `series` in place. So in a range with deletes, a series is listed only if it
+        // still has a visible sample. Both tables are sharded by series, so each shard can test that locally.
         if self.0.undeleted(range, &mut Parameters::default()).is_some() {
             let visible = self.visible(&runs, range, kinds, &mut listed.parameters);
             let name = selection
@@ -305,7 +320,7 @@ fn has_kind(kinds: RowKinds) -> String {
 fn read_series(row: &mut RowReader<'_>) -> Option<(u64, FetchedSeries)> {
     let (id, mut series) = (row.u64()?, FetchedSeries::default());
     let mut all = row.list(|row| Some(((row.i64()?, row.u64()?), row.u8()?, row.i64()?, row.f64()?, row.bytes()?)))?;
-    // By time, and then by arrival.
+    // `groupArray` guarantees no order. Samples of equal time are sorted by sequence, so the latest write is last.
     all.sort_unstable_by_key(|(order, ..)| *order);
     for ((time_ms, _), kind, start_ms, value, detail) in all {
         match kind {

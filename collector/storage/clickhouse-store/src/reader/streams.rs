@@ -42,6 +42,7 @@ impl View {
             }
             Some(ids)
         })?;
+        // A list that has reached the limit may have been truncated.
         let are_all = ids.len() < LISTED_STREAMS_MAX;
         Some((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
     }
@@ -53,6 +54,8 @@ impl View {
         let mut found: Streams = ids.iter().filter_map(|id| Some((*id, cached?.get(id)?.clone()))).collect();
         drop(cache);
         let missing = Vec::from_iter(ids.into_iter().filter(|id| !found.contains_key(id)));
+        // Every shard has a copy of the streams, so any reachable shard is enough. The cache is not locked during the
+        // fetch; two queries may fetch the same stream, and get equal results.
         for ids in missing.chunks(STREAMS_PER_PARAMETER_MAX) {
             let mut parameters = Parameters::default();
             let (within, ids) = (self.streams_within(range, &mut parameters), parameters.list("UInt64", ids));
