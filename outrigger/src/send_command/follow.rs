@@ -20,15 +20,19 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// How often files without new lines are checked.
+/// How often files without new lines are checked. A longer interval delays new lines, and a shorter one costs more
+/// system calls while idle.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A file is recognised by this many of its first bytes.
+/// The inode is not enough, because a copied or compressed file has a new one.
 const HEAD_BYTES: usize = 1_024;
 /// Files may begin with the same banner, so this many of the last bytes that were read are compared too.
 const TAIL_BYTES: usize = 4_096;
-/// A renamed file has ended when its successor has lines, and it has got none for this long. Workers reopen one by one.
+/// A renamed file has ended when its successor has lines and the file itself has not been written for this long. A
+/// server's workers reopen their log file one by one. A longer wait would delay the lines of the successor.
 const ROTATION_GRACE: Duration = Duration::from_secs(1);
 /// How many ended files are remembered, so that none is read twice.
+/// Older files are ruled out by their modification times alone.
 const ENDED_MAX: usize = 64;
 
 /// A followed path.
@@ -40,7 +44,7 @@ pub(super) struct Follower {
     flushed_at: Instant,
     /// Where to resume, as long as no file is open.
     saved: Option<Position>,
-    /// The ends of the files that were read to their ends, the last one last.
+    /// The final positions of the files that were read completely, the most recent last.
     ended: VecDeque<Position>,
     /// The last problem that was reported.
     problem: String,
@@ -65,6 +69,7 @@ struct Opened {
 /// Refuses inputs that cannot be followed together.
 pub(super) fn check(sources: &[Source]) -> Result<(), Failure> {
     for Source { path, .. } in sources {
+        // The follower of the live file also reads its rotated files, so their lines could be sent twice.
         if let Some(live) = sources.iter().find(|live| is_rotated(&live.path, path)) {
             let (path, live) = (path.display(), live.path.display());
             return Err(Failure::usage(format!(
@@ -86,6 +91,7 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
     let positions = |followers: &[Follower]| followers.iter().map(Follower::position).collect();
     while !out.is_stopped() {
         let mut has_read = false;
+        // Each path gets one chunk per round, so a busy file cannot starve the others.
         for index in 0..followers.len() {
             has_read |= followers[index].poll(out);
             if out.is_due() {
@@ -96,6 +102,8 @@ pub(super) fn run(mut followers: Vec<Follower>, out: &mut Batcher) {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
+    // On a stop, send the records that were held back for a possible stack trace. An unfinished line is not sent: the
+    // position stays before it, and the next run reads it whole.
     for (_, lines) in
         followers.iter_mut().flat_map(|follower| follower.previous.iter_mut().chain(&mut follower.current))
     {
@@ -113,12 +121,14 @@ impl Follower {
 
     /// Where a restart must resume, once all records that were written are acknowledged.
     fn position(&self) -> Option<Position> {
+        // Bytes that were read but are not yet part of a record must be read again after a restart.
         let current = self.current.as_ref().and_then(|(opened, lines)| opened.position(lines.written_offset()).ok());
         current.or(self.saved).or(self.ended.back().copied())
     }
 
     /// Reads one chunk, or moves on to the next file. Returns false if there was nothing to do.
     fn poll(&mut self, out: &mut Batcher) -> bool {
+        // Late lines of the renamed file come first, because the next rotation closes that file.
         if self.read_previous(out) {
             return true;
         }
@@ -127,6 +137,7 @@ impl Follower {
                 ErrorKind::NotFound => format!("waiting for {} to appear", self.source.path.display()),
                 _ => self.source.cannot_read(error),
             };
+            // The path is retried at every poll, so a problem is reported only when it differs from the last one.
             if std::mem::replace(&mut self.problem, problem) != self.problem {
                 out.progress.suspend(|| eprintln!("warning: {}", self.problem));
             }
@@ -139,6 +150,7 @@ impl Follower {
         let Some((opened, lines)) = &mut self.previous else { return false };
         let chunk = opened.read().ok().flatten();
         let has_read = chunk.as_ref().is_some_and(|chunk| !chunk.is_empty());
+        // A deleted file is still read to its end. It is then closed, so that its disk space is freed.
         let is_gone = chunk.is_none() || !has_read && opened.file.metadata().is_ok_and(|file| file.nlink() == 0);
         opened.push(&chunk.unwrap_or_default(), lines, out);
         if is_gone {
@@ -146,6 +158,8 @@ impl Follower {
         } else if opened.last_read.elapsed() >= PAUSE {
             lines.flush(&mut out.records);
         }
+        // Move the recorded end past the late lines, or the file would look unread and be sent again. The recorded time
+        // stays, because a later one could hide rotated files that have not been read.
         if has_read && let (Some(end), Ok(later)) = (self.ended.back_mut(), opened.position(opened.offset)) {
             *end = Position { modified: end.modified, ..later };
         }
@@ -155,20 +169,26 @@ impl Follower {
     }
 
     fn step(&mut self, out: &mut Batcher) -> io::Result<bool> {
+        // Without a current file, this step only opens the next one.
         let Some((opened, lines)) = &mut self.current else {
             let opened = self.next_file(out)?;
-            // An empty file cannot be recognised, and may be written and rotated unnoticed.
+            // An empty file cannot be recognised, and may be written and rotated between two polls. If no file has
+            // ended yet, the time of the empty one is recorded, so that the search for newer rotated files has a
+            // starting point.
             if opened.head.is_empty() {
                 self.ended.extend(opened.position(0).ok().filter(|_| self.ended.is_empty()));
                 return Ok(false);
             }
+            // Dates without a year take it from a rotated file's modification time, and from the clock in a live file.
             let written = (!opened.is_at(&self.source.path)).then(|| opened.file.metadata()).transpose()?;
             let lines = self.source.lines(written.as_ref().map(modified), opened.offset);
             self.current = Some((opened, lines));
             return Ok(true);
         };
+        // Read one chunk. Only a file that yields no bytes can have ended.
         let has_ended = match opened.read() {
             Ok(Some(chunk)) if chunk.is_empty() => {
+                // The last record is held back, since the next line may continue it. A pause of the writer ends it.
                 if opened.last_read.elapsed() >= PAUSE {
                     lines.flush(&mut out.records);
                 }
@@ -181,7 +201,8 @@ impl Follower {
                 out.counts.add(lines.take_counts());
                 return Ok(true);
             }
-            // It was truncated. The rest is in its copy, if there is one.
+            // The file was truncated, as by `copytruncate`. Its unread lines are in the copy, if there is one. The
+            // parser is kept, so a line or a stack trace continues across the switch.
             Ok(None) => match find(&opened.position(opened.offset)?, rotated_files(&self.source.path)) {
                 Some(copy) => {
                     *opened = copy;
@@ -196,9 +217,11 @@ impl Follower {
             }
             Err(error) => return Err(error),
         };
+        // Record where the file ended, so that it is recognised among the rotated files and not read again.
         if has_ended {
             let mut end = opened.position(opened.offset)?;
-            // A truncated file's copy may lack its last lines, and may have the time of the truncation.
+            // A truncated file's copy may lack the last lines that were read, and then does not match this position. It
+            // may also have the time of the truncation. One more nanosecond keeps it from counting as newer.
             end.modified += i64::from(opened.is_at(&self.source.path));
             lines.finish(&mut out.records);
             self.ended.drain(..self.ended.len().saturating_sub(ENDED_MAX));
@@ -206,6 +229,8 @@ impl Follower {
         }
         out.counts.add(lines.take_counts());
         if has_ended {
+            // A worker that reopens late still writes to the renamed file, so that file stays open until the next one
+            // ends. An archive gets no more lines, and a truncated file is opened again from its start.
             let is_renamed = opened.unpacked.is_none() && !opened.is_at(&self.source.path);
             if let Some((_, mut lines)) =
                 std::mem::replace(&mut self.previous, self.current.take().filter(|_| is_renamed))
@@ -223,7 +248,9 @@ impl Follower {
         if let Some(error) = File::open(path).err().filter(|error| error.kind() != ErrorKind::NotFound) {
             return Err(error);
         }
+        // A first run starts with the live file, and does not send files that were rotated before it.
         let rotated = if self.saved.is_some() || !self.ended.is_empty() { rotated_files(path) } else { Vec::new() };
+        // After a restart, resume in the file that has the saved position, whatever its name is by now.
         if let Some(saved) = self.saved.take() {
             if saved.head_bytes > 0 {
                 if let Some(opened) = find(&saved, rotated.iter().chain([path]).cloned().collect()) {
@@ -233,8 +260,11 @@ impl Follower {
                     format!("the file that was last read at {} is gone, with any further lines", path.display());
                 out.progress.suspend(|| eprintln!("warning: {warning}"));
             }
+            // The saved file is gone or was empty. Its time still tells which rotated files came after it.
             self.ended.push_back(saved);
         }
+        // Several rotations may have passed, so the oldest unread rotated file comes before the live one. File times
+        // are coarse, so an equal time counts as newer, and the contents decide whether a file was already read.
         let since = self.ended.back().map_or(i64::MAX, |end| end.modified);
         let newer = rotated.iter().filter(|path| path.metadata().is_ok_and(|file| modified(&file).0 >= since));
         let is_unread = |(path, opened): &(&PathBuf, Opened)| {
@@ -247,6 +277,8 @@ impl Follower {
 
 /// Opens the file that has a position, at that position. The same inode is preferred, and then the newest file.
 fn find(position: &Position, mut paths: Vec<PathBuf>) -> Option<Opened> {
+    // The inode only sets the order of the search: a copy has another one, and a deleted file's inode can be reused.
+    // The sort is stable, so the other files stay in order of age.
     paths.sort_by_cached_key(|path| path.metadata().is_ok_and(|file| file.ino() == position.inode));
     let opened = paths.iter().rev().filter_map(|path| Opened::new(path).ok());
     opened.filter(|opened| opened.begins_like(position)).find_map(|opened| opened.skipped_to(position))
@@ -264,6 +296,7 @@ impl Opened {
         let file = File::open(path)?;
         let (mut head, (mut text, is_compressed)) = (Vec::new(), decoded(file.try_clone()?)?);
         text.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
+        // A gzip stream cannot seek, so the bytes that were consumed to identify the file are put back in front of it.
         let unpacked =
             is_compressed.then(|| Box::new(io::Cursor::new(head.clone()).chain(text)) as Box<dyn Read + Send>);
         let known_bytes = file.metadata()?.len();
@@ -293,6 +326,8 @@ impl Opened {
         let length = match &mut self.unpacked {
             Some(text) => text.read(&mut chunk)?,
             None => {
+                // A chunk never mixes bytes that were already in the file with bytes that were appended later. Lines
+                // without a timestamp get a neighbour's time in the first case, and the time of reading in the second.
                 self.has_later_write = self.offset >= self.known_bytes;
                 if self.has_later_write {
                     self.known_bytes = self.file.metadata()?.len();
@@ -302,11 +337,12 @@ impl Opened {
             }
         };
         chunk.truncate(length);
-        // Checked after the read, which may already have been of the new contents.
+        // The check follows the read, because a truncation between an earlier check and the read would go unnoticed.
         if self.unpacked.is_none() && !self.is_unchanged()? {
             return Ok(None);
         }
         if length > 0 {
+            // A file that was short when it was opened is identified by more of its first bytes as it grows.
             let known = (self.head.len() as u64).checked_sub(self.offset).and_then(|known| usize::try_from(known).ok());
             self.head.extend(chunk.iter().skip(known.unwrap_or(length)).take(HEAD_BYTES - self.head.len()));
             self.tail.extend_from_slice(&chunk[length.saturating_sub(TAIL_BYTES)..]);
@@ -325,6 +361,7 @@ impl Opened {
     }
 
     fn is_unchanged(&self) -> io::Result<bool> {
+        // The length alone would miss a file that was truncated and has since grown past the offset.
         for (known, offset) in [(&self.head, 0), (&self.tail, self.offset - self.tail.len() as u64)] {
             let mut found = vec![0; known.len()];
             if self.file.read_at(&mut found, offset)? < known.len() || found != *known {
@@ -334,9 +371,12 @@ impl Opened {
         Ok(self.file.metadata()?.len() >= self.offset)
     }
 
-    /// True for a file that was read to its end, and that no writer has open any more.
+    /// True when a file that was read to its end has been rotated, and its writers seem to have moved on to a
+    /// successor.
     fn has_ended(&self, path: &Path) -> io::Result<bool> {
         let file = self.file.metadata()?;
+        // The modification time lets old rotated files end without a wait. If that time is in the future, the time
+        // since the last read is used.
         let unwritten = file.modified()?.elapsed().unwrap_or_else(|_| self.last_read.elapsed());
         let is_later = |later: &std::fs::Metadata| {
             later.len() > 0 && later.ino() != file.ino() && modified(later) >= modified(&file)
@@ -360,6 +400,8 @@ impl Opened {
 
     fn position(&self, offset: u64) -> io::Result<Position> {
         let file = self.file.metadata()?;
+        // The position can lie before the last byte that was read, and its hash may cover only bytes before it. If more
+        // than `TAIL_BYTES` are held back, none remain, and the file is recognised by its first bytes alone.
         let unwritten = usize::try_from(self.offset.saturating_sub(offset)).unwrap_or(usize::MAX);
         let tail = &self.tail[..self.tail.len().saturating_sub(unwritten)];
         Ok(Position {

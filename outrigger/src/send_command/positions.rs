@@ -34,12 +34,14 @@ impl PositionFile {
         let no_folder =
             || Failure::usage("HOME is not set; name a directory for the positions with --state-dir".to_owned());
         let folder = folder.map(Path::to_owned).or_else(default_folder).ok_or_else(no_folder)?;
+        // The hash keeps paths and destinations apart. The file's name is included only for people who list the folder.
         let hash = xxh3_64(format!("{destination}\n{}", followed.display()).as_bytes());
         let name: String = followed.file_name().unwrap_or_default().to_string_lossy().chars().take(40).collect();
         let path = folder.join(format!("{name}-{hash:016x}.json"));
         let cannot = |error: io::Error| {
             Failure::usage(format!("cannot use {}: {error}; choose another --state-dir", path.display()))
         };
+        // The lock has a file of its own, because each save replaces the position file.
         let lock =
             fs::create_dir_all(&folder).and_then(|()| File::create(path.with_extension("lock"))).map_err(cannot)?;
         lock.try_lock().map_err(|error| match error {
@@ -48,6 +50,7 @@ impl PositionFile {
             }
             TryLockError::Error(error) => cannot(error),
         })?;
+        // Starting over would silently send the whole file again, so the user decides.
         let damaged =
             |_| Failure::corrupt(format!("{} is damaged; delete it to send the file from its start", path.display()));
         let saved = match fs::read(&path) {
@@ -66,6 +69,8 @@ impl PositionFile {
     pub(super) fn save(&mut self, position: Option<Position>) -> Result<(), Failure> {
         let Some(position) = position.filter(|position| self.saved != Some(*position)) else { return Ok(()) };
         let (new, text) = (self.path.with_extension("new"), serde_json::json!(position).to_string());
+        // The new file is synced before the rename, so a crash leaves the old position or the new one. The old one only
+        // causes lines to be sent again.
         let written =
             File::create(&new).and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_data()));
         let replaced = written.and_then(|()| fs::rename(&new, &self.path));

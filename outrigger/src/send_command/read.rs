@@ -15,12 +15,14 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tokio::sync::mpsc;
 
-/// What is read at once.
+/// The most bytes that one read returns.
 pub(super) const CHUNK_BYTES: usize = 64 * 1024;
-/// A batch is handed over once it has this size, or this age.
+/// A batch is handed over once it has this size, which bounds the memory of the batches that await upload.
 const BATCH_BYTES: usize = 512 * 1024;
+/// A smaller batch is handed over at this age, so that the lines of a quiet input are not kept waiting.
 const BATCH_AGE: Duration = Duration::from_millis(250);
 /// A writer that pauses for this long has ended its stack trace.
+/// A shorter pause would split more stack traces, and a longer one would delay the last record before each silence.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 /// A line of a pipe was written later than the lines before it once we have waited this long for input after a line break.
 /// A program that passes on a file, such as `zcat`, rarely stalls there.
@@ -160,16 +162,19 @@ impl Source {
         // How long we have waited for input since the last line with a time.
         let mut waited = Duration::ZERO;
         let mut has_read = false;
-        // Ctrl-C also reaches the writer of a pipe, whose last words are still to come.
+        // Ctrl-C also reaches the writer of a pipe, so reading continues for a moment to get its last lines.
         while stopped_at.is_none_or(|at: Instant| is_pipe && at.elapsed() < PAUSE) {
             let began = Instant::now();
             let received = chunks.recv_timeout(PAUSE);
-            // A writer with a buffer stops in the middle of a line too, but so does any copy of a file for a moment.
+            // A short wait in the middle of a line does not count, since a program that copies a file stalls there too.
+            // A full timeout counts anywhere, because a live writer with a buffer also stops in the middle of a line.
             if !lines.is_within_line() || received.is_err() {
                 waited += began.elapsed();
             }
             match received {
                 Ok(chunk) => {
+                    // A line without a timestamp takes that of the line before it, unless it was written later: a crash
+                    // may follow hours of silence. The wait for the first chunk is only the writer's start-up.
                     if is_pipe && has_read && waited >= LIVE_WAIT {
                         lines.note_later_write(SystemClock::new().now());
                     }
@@ -180,6 +185,7 @@ impl Source {
                     }
                     has_read = true;
                 }
+                // The writer has paused, so the record that was held back for a possible stack trace is complete.
                 Err(RecvTimeoutError::Timeout) => lines.flush(&mut out.records),
                 Err(RecvTimeoutError::Disconnected) => break,
             }
@@ -280,7 +286,8 @@ fn chunks_of(raw: impl Read + Send + 'static) -> io::Result<Receiver<io::Result<
     Ok(rx)
 }
 
-/// Once in each pause, writes a record that only the lines of a container's other stream have followed.
+/// At most once per `PAUSE`, writes the held-back record of a container's quiet stream. Without this, a busy standard
+/// output would hold back the last record of standard error indefinitely.
 pub(super) fn flush_quiet(lines: &mut LogFile, flushed_at: &mut Instant, out: &mut Batcher) {
     if flushed_at.elapsed() >= PAUSE {
         lines.flush_quiet(&mut out.records);

@@ -12,7 +12,8 @@ pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
         if is_mark { mark.chars().filter(char::is_ascii_digit).count() } else { 0 }
     };
     let within = name.rsplit_once('.').and_then(|(stem, ending)| other_name.strip_prefix(stem)?.strip_suffix(ending));
-    // Before the ending it takes a date or a dot, since `worker-2.log` may be another worker's.
+    // A mark before the extension must begin with a dot or have the eight digits of a date, since `worker-2.log` may be
+    // the live file of another worker.
     live.parent() == other.parent()
         && (other_name.strip_prefix(&*name).is_some_and(|mark| digits(mark) > 0)
             || within.is_some_and(|mark| digits(mark) >= if mark.starts_with('.') { 1 } else { 8 }))
@@ -23,6 +24,7 @@ pub(super) fn rotated_files(live: &Path) -> Vec<PathBuf> {
     // A link, as in /var/log/containers, stays in place while its target is rotated.
     let live = live.canonicalize().unwrap_or_else(|_| live.to_owned());
     let entries = live.parent().and_then(|folder| folder.read_dir().ok()).into_iter().flatten().flatten();
+    // While both forms exist, the archive may be incomplete, so the plain file is the one to read.
     let is_copy =
         |path: &Path| path.extension().is_some_and(|ending| ending == "gz") && path.with_extension("").exists();
     let mut paths: Vec<_> =

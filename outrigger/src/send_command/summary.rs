@@ -83,6 +83,7 @@ impl Summary {
             text.push_str(&format!("  the timestamps are from {oldest} to {newest}\n"));
         }
         if self.stored > 0 && lines > 0 {
+            // The suggested range is rounded up, so that it includes the oldest record.
             let hours = times.map_or(0, |(oldest, _)| SystemClock::new().now().since(oldest).as_secs() / 3_600) + 1;
             let since = if hours > 48 { format!("{}d", hours.div_ceil(24)) } else { format!("{hours}h") };
             let url = url.map(|url| format!(" --url {url}")).unwrap_or_default();

@@ -13,13 +13,13 @@ use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// How long the load of files waits for a collector that has gone away.
+/// How long the upload of one batch is retried while the collector is unavailable, if all inputs are finite files.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(120);
 
 pub(super) struct Uploader {
     endpoint: Endpoint,
     destination: String,
-    /// An input that has no end waits for the collector without end.
+    /// Set for pipes and followed files, whose uploads are retried indefinitely.
     never_gives_up: bool,
 }
 
@@ -55,6 +55,8 @@ impl Uploader {
                 }
                 Err(failure) => failure,
             };
+            // Only temporary failures are retried. Any other ends the command before this batch's positions are saved,
+            // so the next run reads the lines of a followed file again.
             if !failure.is_unavailable() || !self.never_gives_up && begun.elapsed() >= GIVE_UP_AFTER {
                 return Err(failure);
             }

@@ -14,6 +14,8 @@ use basics::Timestamp;
 use std::time::Duration;
 
 /// The seconds that a message waits in each step. The longest is well within the retention of a Kafka topic.
+/// Each is four times the one before, so after the longest step a message passes through each other step at most three
+/// times.
 const STEPS: [u64; 8] = [4, 16, 64, 256, 1_024, 4_096, 16_384, 65_536];
 
 /// A step by its seconds; 0 is the last one, for what is left of a delay.
@@ -29,9 +31,13 @@ impl Step {
 /// Returns the step that a message has to wait in next, and notes in its envelope where it goes afterwards. `None` if it is
 /// due, and goes to `destination` now.
 pub(crate) fn next_step(envelope: &mut Envelope, destination: &Destination, now: Timestamp) -> Option<Step> {
+    // The remaining delay counts from when the message should have left its last step. Counting from the current time
+    // would let a late move change the route, and reorder messages with equal delays.
     let since = envelope.delayed.take().map_or(now, |(_, woke_at)| woke_at);
     envelope.deliver_at = envelope.deliver_at.filter(|due| *due > now);
     let due = envelope.deliver_at?;
+    // The step must be strictly shorter than the remaining delay, so that the route ends in step 0, which waits for the
+    // exact due time.
     let seconds = STEPS.into_iter().rfind(|seconds| Duration::from_secs(*seconds) < due.since(since));
     let wake_at = seconds.map_or(due, |seconds| since.saturating_add(Duration::from_secs(seconds)));
     envelope.delayed = Some((destination.clone(), wake_at));

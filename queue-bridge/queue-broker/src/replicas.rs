@@ -67,10 +67,13 @@ impl Replicas {
         let Announcement { id, authority, certificate, token, is_serving, catalogue_offset, claims } = announcement;
         if id == self.id {
             let gap = self.echo_at.replace(now).map_or(Duration::ZERO, |before| now.saturating_sub(before));
+            // Peers time out on a clock that only our own announcements advance, by one interval at most. An outage of
+            // the broker silences all replicas, and so counts as a single interval however long it lasts.
             self.uptime += gap.min(ANNOUNCE_INTERVAL);
             let oldest = self.uptime.saturating_sub(REPLICA_TIMEOUT);
             return self.peers.retain(|_, peer| peer.heard_at_uptime >= oldest);
         }
+        // A replica that is starting or has stopped owns nothing, so its queues move without waiting for the timeout.
         if !is_serving {
             return drop(self.peers.remove(&id));
         }
@@ -81,6 +84,7 @@ impl Replicas {
 
     /// Forgets a replica that refuses connections, if it is silent too.
     pub(crate) fn report_unreachable(&mut self, id: u64, now: Duration) {
+        // A replica that still announces itself keeps its queues, because the fault may be only between it and us.
         self.peers.retain(|other, peer| *other != id || now.saturating_sub(peer.heard_at) < UNREACHABLE_TIMEOUT);
     }
 
@@ -88,6 +92,8 @@ impl Replicas {
     /// the session behind an earlier one has probably lost its connection.
     pub(crate) fn owner(&self, queue: &str, claimed_at: Option<i64>) -> Owner {
         let hash = queue_hash(queue);
+        // Any claim outranks no claim. The rendezvous hash decides among equals, and gives the same result on every
+        // replica.
         let rank = |id: u64, claim: Option<i64>| (claim, xxh3_64_with_seed(&id.to_le_bytes(), hash));
         let ranked = self.peers.iter().map(|(id, peer)| (rank(*id, peer.claims.get(&hash).copied()), peer));
         match ranked.max_by_key(|(rank, _)| *rank) {
@@ -108,6 +114,7 @@ impl Replicas {
 
     /// Tells whether we have listened long enough to have heard every other replica.
     pub(crate) fn is_complete(&self) -> bool {
+        // Every replica announces itself once per interval. The extra fifth allows for an announcement that is late.
         self.uptime >= ANNOUNCE_INTERVAL + ANNOUNCE_INTERVAL / 5
     }
 

@@ -68,6 +68,7 @@ struct State {
 
 impl Session {
     pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, environment: SessionEnvironment) -> Session {
+        // Tags start again in each session. The random id keeps an old receipt from settling another message.
         let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
         let (memory, used_at) = (environment.memory.fair_share().try_reserve(0), environment.clock.monotonic());
         Session {
@@ -95,7 +96,8 @@ impl Session {
 
     /// How many bytes of them it may hold.
     pub fn bytes_max(&self) -> u64 {
-        // Several delay steps can be full at once, and for hours.
+        // A subscription may take half of the budget, but a delay step only a sixteenth. Several of the nine steps can
+        // be full at once, and for hours.
         let share = if self.queue.topic.is_some() { 2 } else { 16 };
         SESSION_BYTES_MAX.min(self.environment.memory.limit_bytes() / share)
     }
@@ -167,6 +169,8 @@ impl Session {
         let (parcel_before, timer_before) = (state.window.next_parcel(), state.window.next_timer());
         let result = change(&mut state.window, now);
         let bytes = state.window.bytes();
+        // The messages are already in memory, so a failed reservation refuses nothing and only stops further fetching.
+        // An empty session never counts as full, so even a message larger than the budget gets through.
         let is_reserved = state.memory.as_mut().is_some_and(|memory| {
             memory.shrink_to(bytes);
             memory.try_grow_to(bytes)
@@ -175,7 +179,8 @@ impl Session {
         let window = &state.window;
         let is_earlier =
             |next: Option<Duration>, before: Option<Duration>| next.is_some_and(|at| before.is_none_or(|was| at < was));
-        // A waiting pull sleeps until the first timer that it saw.
+        // One waiting pull is woken at a time, and its own change wakes the next if messages remain. A pull sleeps
+        // until the first timer that it saw, so an earlier timer must wake it too.
         if window.has_ready() || is_earlier(window.next_timer(), timer_before) {
             self.ready.notify_one();
         }
@@ -200,6 +205,8 @@ impl Session {
     /// Tells whether it has had no pull for long, and loses nothing by closing.
     pub(crate) fn is_idle(&self) -> bool {
         let (now, state) = (self.environment.clock.monotonic(), self.state.lock());
+        // Closing returns the messages to the broker. A queue that another program declared may count that towards a
+        // delivery limit, so its session closes only when it is empty.
         let may_return = if state.is_kept_while_idle { state.window.len() == 0 } else { state.window.is_untouched() };
         may_return && now.saturating_sub(state.used_at) > SESSION_IDLE
     }

@@ -119,9 +119,13 @@ impl Window {
             // Any client of the broker can write these headers into a topic.
             (envelope.dead, envelope.delayed, envelope.generation) = (None, None, self.queue.generation);
         }
+        // A delay step only moves messages, and leaves their expiry to the subscription that receives them.
         let is_expired = !is_step && envelope.expires_at.is_some_and(|at| at <= now.wall);
+        // Retries and redriven messages have passed the filter before, and are not tested again.
         let is_filtered =
             !envelope.is_requeued && self.settings.filter.as_ref().is_some_and(|filter| !filter.matches(&message));
+        // These messages are acknowledged without a delivery. In a delay step, one without a destination cannot be
+        // moved.
         if is_expired || is_filtered || (is_step && envelope.delayed.is_none()) {
             self.counts.expired += u64::from(is_expired);
             self.acks.push(tag);
@@ -131,10 +135,13 @@ impl Window {
             envelope.error = "the message is larger than the 16 MiB that a consumer can pull".to_owned();
             envelope.dead = Some((DeadReason::Refused, now.wall));
         }
+        // A message of a delay step waits here until its wake time. A dead letter, or a message that is not due yet, is
+        // published elsewhere at once, so that it does not use up the subscription's prefetch.
         let leaves_in = match &envelope.delayed {
             Some((_, wake_at)) => Some(wake_at.since(now.wall)),
             None => (envelope.dead.is_some() || envelope.deliver_at > Some(now.wall)).then_some(Duration::ZERO),
         };
+        // A message that is about to leave takes no ordering key, and so blocks no other message.
         let key = if leaves_in.is_some() { 0 } else { message.key_hash() };
         let is_blocked = key != 0 && self.by_key.contains_key(&key);
         if key != 0 {
@@ -154,6 +161,8 @@ impl Window {
         self.end_timers(now);
         let lease = request.lease.unwrap_or(self.settings.lease);
         let (mut deliveries, mut bytes) = (Vec::new(), 0);
+        // The byte limit is tested before a message is added and never for the first, so a large one is still
+        // delivered.
         while deliveries.len() < request.messages_max.clamp(1, PULL_MESSAGES_MAX)
             && (deliveries.is_empty() || bytes < request.bytes_max)
             && let Some(&tag) = self.ready.first()
@@ -165,6 +174,7 @@ impl Window {
                 self.remove(tag);
                 continue;
             }
+            // A last attempt whose lease expires is never settled, so its message becomes a dead letter here.
             if envelope.attempts >= self.settings.attempts_max {
                 if envelope.error.is_empty() {
                     "its lease ended".clone_into(&mut envelope.error);
@@ -174,6 +184,8 @@ impl Window {
             }
             self.counts.delivered += 1;
             self.counts.redelivered += u64::from(held.deliveries > 0 || envelope.attempts > 0);
+            // An attempt is counted when it begins, so a message that crashes its consumers also runs out of attempts.
+            // The separate count of deliveries is never taken back, and makes all earlier receipts invalid.
             envelope.attempts += 1;
             held.deliveries = held.deliveries.wrapping_add(1);
             bytes += held.message.stored_len() as u64;
@@ -193,15 +205,20 @@ impl Window {
     /// Applies an action, and returns the message's tag; `None` if the receipt is not that of its current lease.
     pub(crate) fn settle(&mut self, receipt: Receipt, action: Action, now: Now) -> Option<u64> {
         let (tag, delivery) = receipt.in_session(self.session)?;
+        // A receipt stays valid after its lease has expired, until the message is delivered again. So the work of a
+        // slow consumer is not repeated needlessly.
         let is_leased = |held: &&mut Held| matches!(held.state, State::Leased { .. } | State::LeaseEnded);
         let held = self.held.get_mut(&tag).filter(is_leased).filter(|held| held.deliveries == delivery)?;
         let envelope = &mut held.envelope;
         if let Action::Nack { error, .. } | Action::Postpone { error, .. } | Action::Reject { error, .. } = &action {
             envelope.error = cut(error);
         }
+        // These actions do not count as attempts, so the one that the pull counted is taken back.
         if matches!(action, Action::Release | Action::Postpone { .. }) {
             envelope.attempts = envelope.attempts.saturating_sub(1);
         }
+        // The backoff's jitter comes from the sequence. The multiplier spreads consecutive sequences, so messages that
+        // failed together are not retried together.
         let (attempts, lot) = (envelope.attempts, envelope.sequence.wrapping_mul(0x9e37_79b9));
         match action {
             Action::Ack => {
@@ -223,11 +240,14 @@ impl Window {
     /// The messages that are due to be published elsewhere, in order. Each needs a call of [`Window::moved`].
     pub(crate) fn take_parcels(&mut self, now: Now) -> Vec<Parcel> {
         let mut tags: Vec<u64> = self.leaving.range(..=(now.steady, u64::MAX)).map(|(_, tag)| *tag).collect();
+        // Tags follow the broker's order of delivery, which the copies must keep even if their due times differ.
         tags.sort_unstable();
         tags.iter().for_each(|tag| self.set(*tag, State::Moving));
         let parcel = |tag: u64| {
             let held = self.held.get(&tag)?;
             let Held { message, envelope, .. } = held;
+            // A message of a delay step continues to its destination. Any other goes to this subscription's dead
+            // letters or its own queue, never to the topic, whose other subscriptions would get it twice.
             let destination = match (&envelope.dead, &envelope.delayed) {
                 (_, Some((destination, _))) => destination.clone(),
                 (Some(_), None) => Destination::DeadLetters(self.queue.name.clone()),
@@ -265,6 +285,7 @@ impl Window {
     /// Removes the waiting messages that have expired.
     pub(crate) fn expire(&mut self, now: Now) {
         self.end_timers(now);
+        // A leased message may still be settled, and one that is leaving is removed when its copy is confirmed.
         let is_waiting = |state| !matches!(state, State::Leased { .. } | State::Leaving { .. } | State::Moving);
         let is_expired =
             |held: &Held| is_waiting(held.state) && held.envelope.expires_at.is_some_and(|at| at <= now.wall);
@@ -304,6 +325,7 @@ impl Window {
     /// Tells whether giving all messages back would forget nothing: no lease, no pause, no attempt.
     pub(crate) fn is_untouched(&self) -> bool {
         let is_waiting = |held: &Held| matches!(held.state, State::Ready | State::Blocked);
+        // Attempts that arrived in a header survive a redelivery. Those that were counted here exist only in memory.
         self.held.values().all(|held| is_waiting(held) && (held.deliveries == 0 || held.envelope.attempts == 0))
     }
 
@@ -344,6 +366,8 @@ impl Window {
 
     fn retry(&mut self, tag: u64, pause: Duration, now: Now) {
         let Some(held) = self.held.get_mut(&tag) else { return };
+        // A retry with an ordering key waits in memory and keeps blocking its key. In the delay ladder, later messages
+        // would overtake it. Other retries wait at the broker, where they do not use up the prefetch.
         if held.key != 0 {
             return self.set(tag, State::Pausing { until: now.steady.saturating_add(pause) });
         }
@@ -355,6 +379,8 @@ impl Window {
         if let Some(held) = self.held.get_mut(&tag) {
             (held.envelope.dead, held.envelope.deliver_at) = (Some((reason, now.wall)), None);
         }
+        // The message keeps its ordering key until the broker has confirmed the dead letter. If the session ends before
+        // that, the message is delivered again, and must still be ahead of the others with its key.
         self.set(tag, State::Leaving { at: now.steady });
     }
 
@@ -384,11 +410,13 @@ impl Window {
 
     /// Acknowledges a message, and releases the next one with its key.
     fn remove(&mut self, tag: u64) {
+        // No index lists this state, so the change removes the message from all of them.
         self.set(tag, State::Moving);
         let Some(held) = self.held.remove(&tag) else { return };
         self.bytes -= HELD_BYTES + held.message.stored_len() as u64;
         self.acks.push(tag);
         let Some(waiting) = self.by_key.get_mut(&held.key) else { return };
+        // A blocked message can expire before its turn. That releases nothing, since an older one still holds the key.
         if waiting.front() != Some(&tag) {
             return waiting.retain(|other| *other != tag);
         }

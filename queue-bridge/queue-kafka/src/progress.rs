@@ -37,6 +37,8 @@ impl Progress {
     pub(crate) fn resume(offset: Option<i64>, metadata: &str) -> Progress {
         let ranges = |mut end: i64| {
             let mut words = metadata.strip_prefix(PREFIX)?.split(' ');
+            // The lengths are relative to the offset that they were written with. If a tool has moved the offset and
+            // kept the metadata, they would skip messages that were never settled.
             words.next().filter(|word| word.parse() == Ok(end))?;
             let range = |pair: &str| {
                 let (open, settled) = pair.split_once('.')?;
@@ -57,6 +59,7 @@ impl Progress {
             // The committed offset is beyond the partition's end, and the client has started over.
             *self = Progress::default();
         }
+        // The lookup comes first, because advancing discards the settled ranges up to this offset.
         let is_settled =
             self.settled_ahead.iter().take_while(|range| range.start <= offset).any(|range| offset < range.end);
         self.pass(offset + 1);
@@ -87,6 +90,8 @@ impl Progress {
     pub(crate) fn commit(&self) -> Option<(i64, String)> {
         let next = self.next?;
         let lowest = self.open.first().copied().unwrap_or(next);
+        // Every offset between two unsettled ones is settled. The ranges of an earlier session that have not been
+        // reached yet are written again, so they survive a second failover.
         let ends = self.open.iter().skip(1).copied().chain([next]);
         let between = self.open.iter().zip(ends).map(|(open, end)| open + 1..end);
         let (mut text, mut end) = (format!("{PREFIX}{lowest}"), lowest);
@@ -102,6 +107,7 @@ impl Progress {
 
     /// Messages that have not been fetched, in a partition with these watermarks.
     pub(crate) fn waiting(&self, (low, high): (i64, i64)) -> u64 {
+        // Retention may have deleted records beyond the position, and those no longer count.
         let from = self.next.unwrap_or(low).max(low);
         let settled: i64 =
             self.settled_ahead.iter().map(|range| (range.end.min(high) - range.start.max(from)).max(0)).sum();

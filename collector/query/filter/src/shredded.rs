@@ -32,6 +32,8 @@ pub(crate) fn possible_lines(
     }
     // `columns_of` may read a skeleton for every row, and a query calls it once for each term.
     guard.check()?;
+    // The result covers the whole row group, and is cached for its later slices. It is complete only for rows whose
+    // columns have all been searched, so each slice adds the columns that its candidates still need.
     let mut searched = memo.lines(opened);
     let columns = lines.columns_of(rows()) & !searched.columns;
     if columns != 0 || searched.found.is_none() {
@@ -52,6 +54,7 @@ fn with_piece(
 ) -> Result<BooleanBuffer, Stop> {
     let (prefilter, skeletons) = (Prefilter::of_part(piece), lines.skeletons());
     let mut found = BooleanBufferBuilder::new(records);
+    // The skeletons are searched only once, in the first call. They hold the keys, and the values without a column.
     if let Some(known) = &searched.found {
         found.append_buffer(known);
     } else {
@@ -61,6 +64,8 @@ fn with_piece(
     }
     for column in (0..lines.keys().len()).filter(|column| columns >> column & 1 == 1) {
         guard.spend(records * WORK_PER_VALUE)?;
+        // Values are searched as the line spells them: numbers and bools as text, and strings with their escapes kept
+        // and their references expanded.
         if !matches!(lines.keys()[column].kind, BodyKind::Str | BodyKind::Json) {
             lines.scalars_with(column, piece, &mut |row| found.set_bit(row, true));
         } else if let AttributeColumn::Str(strings) = lines.written(column) {
@@ -76,6 +81,8 @@ fn add_strings(
     found: &mut BooleanBufferBuilder,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
+    // A dictionary's strings are searched once each, and the matches are then mapped to rows. A column without a match
+    // needs no pass over its rows.
     let (texts, mut by_code) = (strings.texts(), Vec::new());
     prefilter.visit(texts, 0..texts.len(), guard, |code, _| {
         by_code.resize(texts.len(), false);

@@ -17,8 +17,10 @@ use tokio::time::{Instant, sleep, timeout};
 /// The part of the process that is not ready without the broker.
 const HEALTH_PART: &str = "queue";
 /// Shortest time between two announcements.
+/// A burst of new sessions or definitions therefore shares one announcement.
 const ANNOUNCE_PAUSE: Duration = Duration::from_millis(20);
 /// Different reasons that are logged for one outage.
+/// The limit keeps an error whose text varies from flooding the log.
 const LOGGED_REASONS_MAX: usize = 8;
 
 /// What a replica knows since its start.
@@ -62,7 +64,8 @@ impl BrokerBackend {
 
     pub(super) fn report_health(&self) {
         let Some(health) = &self.health else { return };
-        // Only a replica that is ready gets the pulls that end the blocking.
+        // A broker that blocks publishers also blocks announcements. The replica stays ready then, because only a ready
+        // replica gets the pulls that drain the queues and end the blocking.
         if self.has_started() && (self.is_connected() || self.broker.blocks_publishers()) {
             return health.ready(HEALTH_PART);
         }
@@ -73,6 +76,7 @@ impl BrokerBackend {
     /// Writes a change of the name `key`, and waits until this replica has read it back. The others get a moment to read it
     /// too, so that a client finds its change at any of them.
     pub(super) async fn write(&self, key: &str, change: Change) -> Result<(), BackendError> {
+        // The nonce is registered before the append, because the reader may see the record before the append returns.
         let (nonce, (sender, read_back)) = (random_u64(), oneshot::channel());
         {
             let mut awaited = self.awaited.lock();
@@ -84,6 +88,7 @@ impl BrokerBackend {
         let offset = offset.ok_or_else(|| self.kind().unavailable("the catalogue cannot be read"))?;
         let spread = async {
             loop {
+                // The waiter is created before the check, so an announcement between the two is not missed.
                 let heard = self.heard.notified();
                 if self.replicas.lock().have_read(offset) {
                     return;
@@ -110,6 +115,8 @@ impl BrokerBackend {
     /// Reads the catalogue from its beginning, switches to it once it is complete, and then follows it.
     async fn read_catalogue(&self) -> Result<Infallible, BackendError> {
         let mut reader = self.broker.follow(Log::Catalogue).await?;
+        // The reader cannot tell where the log ends, so a marker is appended: reading it back proves that all earlier
+        // records were read. Requests use the old catalogue until then, and never see a partly replayed one.
         let (mut fresh, marker) = (Catalogue::default(), random_u64());
         let marked = self.append("marker", Record { nonce: marker, change: Change::Marker }).await;
         let mut read_back = Vec::new();
@@ -119,7 +126,8 @@ impl BrokerBackend {
                     Some(nonce) if nonce == marker => break,
                     nonce => read_back.extend(nonce.filter(|nonce| self.awaited.lock().contains_key(nonce))),
                 },
-                // A broker that is out of memory takes no writes, and needs consumers all the more.
+                // A broker that is out of memory refuses the marker, and needs consumers to recover. So a starting
+                // replica takes silence for the end of the log. A running one keeps the catalogue that it has.
                 Err(_) if marked.is_err() && !fresh.subscriptions.is_empty() && !self.has_started() => break,
                 Err(_) => {
                     return Err(marked
@@ -128,10 +136,13 @@ impl BrokerBackend {
                 }
             }
         }
+        // Switch to the new catalogue, and follow the log from here on.
         let mut offset = fresh.offset;
         *self.catalogue.write() = fresh;
         self.startup.send_modify(|startup| (startup.has_catalogue, startup.error) = (true, None));
         loop {
+            // Sessions are updated before a writer is released, so its next pull sees the change. The announcement
+            // tells writers at other replicas how far this one has read.
             self.reconcile_sessions();
             self.announce.notify_one();
             for sender in read_back.drain(..).filter_map(|nonce| self.awaited.lock().remove(&nonce)) {
@@ -155,12 +166,14 @@ impl BrokerBackend {
         let began = Instant::now();
         self.announce.notify_one();
         loop {
+            // The timeout keeps the checks below running while no announcement arrives.
             if let Ok(record) = timeout(ANNOUNCE_INTERVAL, reader.next()).await
                 && let Ok(announcement) = serde_json::from_slice::<Announcement>(&record?.value)
             {
                 let is_own = announcement.id == self.address.id;
                 self.replicas.lock().hear(announcement, self.environment.clock.monotonic());
                 self.heard.notify_waiters();
+                // Hearing our own announcement proves that both writing and reading work, which ends an outage.
                 if is_own
                     && self.has_started()
                     && self.startup.send_if_modified(|startup| {
@@ -171,6 +184,8 @@ impl BrokerBackend {
                     tracing::info!(broker = self.kind().name(), "the queue-bridge has reached its broker");
                 }
             }
+            // A replica whose publishes are blocked never hears itself. It starts anyway once any running replica would
+            // have been heard.
             let is_complete = self.replicas.lock().is_complete() || began.elapsed() > REPLICA_TIMEOUT;
             if is_complete
                 && self.startup.send_if_modified(|startup| !std::mem::replace(&mut startup.has_replicas, true))
@@ -189,6 +204,7 @@ impl BrokerBackend {
                 self.note_failure(&error).await;
             }
             sleep(ANNOUNCE_PAUSE).await;
+            // Listening time is measured by our own announcements, so frequent ones let start-up finish sooner.
             let interval = if self.has_started() { ANNOUNCE_INTERVAL } else { ANNOUNCE_INTERVAL / 10 };
             ignore_error(timeout(interval - ANNOUNCE_PAUSE, self.announce.notified()).await, "it is time anyway");
         }
@@ -238,6 +254,7 @@ pub(super) fn reason_of(error: &BackendError) -> String {
 
 /// Applies a record, and returns its nonce. One that this version cannot read is skipped.
 fn apply(catalogue: &mut Catalogue, record: &LogRecord) -> Option<u64> {
+    // The offset advances for a skipped record too, because writers at other replicas wait for it.
     catalogue.offset = record.offset;
     let applied = serde_json::from_slice(&record.value).ok().and_then(|Record { nonce, change }| {
         catalogue.apply(change)?;

@@ -28,7 +28,8 @@ impl BrokerBackend {
         let (first, mut bytes) = (self.environment.sequences.take(messages.len() as u64, now), 0);
         let admit = |(message, sequence): (&'m NewMessage, u64)| {
             bytes += message.check()?;
-            // The id of a CloudEvent is no request for deduplication; it only travels.
+            // This backend cannot deduplicate, so an idempotency key is refused rather than ignored. Every CloudEvent
+            // has an id, so that id is not taken as a request for deduplication.
             if message.is_id_idempotent && !message.headers.iter().any(|(name, _)| name == EVENT_SOURCE) {
                 return Err(self.kind().unsupported(Capability::IdempotencyKeys));
             }
@@ -55,9 +56,12 @@ impl BrokerBackend {
         let name = self.ensure_topic(tenant, topic).await?;
         let (mut verdicts, mut sending) = (Vec::with_capacity(admitted.len()), Vec::with_capacity(admitted.len()));
         let destination = Destination::Topic(name.clone());
+        // A delayed message carries the topic's generation, so it does not reach a later topic of the same name.
         let generation = self.catalogue.read().generation_of(&destination).unwrap_or(0);
         for outgoing in admitted {
             let outgoing = match outgoing {
+                // A delayed message reaches its topic only after the publisher has had its response. The topic's size
+                // limit is therefore checked now, while the publisher can still be told.
                 Ok(outgoing) if outgoing.envelope.deliver_at.is_some() => {
                     self.broker.check_size(&name, outgoing.message.check()?).await.map(|()| outgoing)
                 }
@@ -75,10 +79,11 @@ impl BrokerBackend {
         let is_retryable =
             |outcome: &Result<(), BackendError>| outcome.as_ref().is_err_and(|error| error.class().is_retryable());
         if stored_count == 0 && outcomes.iter().all(is_retryable) && !outcomes.is_empty() {
-            // 503 says that nothing was stored, so an unconfirmed message decides.
+            // A 503 promises that nothing was stored. An unconfirmed message may have been, so its error comes first.
             let worst = outcomes.iter().position(|outcome| matches!(outcome, Err(BackendError::Unconfirmed { .. })));
             outcomes.swap_remove(worst.unwrap_or(0))?;
         }
+        // Only the messages that were accepted above were sent, so the outcomes line up with those alone.
         for (verdict, outcome) in verdicts.iter_mut().filter(|verdict| verdict.is_ok()).zip(outcomes) {
             if let Err(error) = outcome {
                 *verdict = Err(error);
@@ -92,6 +97,8 @@ impl BrokerBackend {
     pub(super) async fn send(&self, messages: Vec<(Outgoing<'_>, &Destination)>) -> Vec<Result<(), BackendError>> {
         let now = self.environment.clock.now();
         let mut outcomes: Vec<_> = messages.iter().map(|_| Err(BackendError::Internal)).collect();
+        // Messages are grouped by the destination or delay step that they go to next. The groups are published
+        // concurrently, and order is kept only within each.
         let mut groups: BTreeMap<_, (Vec<usize>, Vec<Outgoing<'_>>)> = BTreeMap::new();
         for (index, (mut outgoing, destination)) in messages.into_iter().enumerate() {
             let step = next_step(&mut outgoing.envelope, destination, now);
@@ -118,12 +125,14 @@ impl BrokerBackend {
             self.broker.create_topic(topic),
             try_join_all(queues.iter().map(|queue| self.broker.create_queue(queue)))
         );
+        // Only the messages that found no topic are sent again, because the others may already be stored.
         let missed = group.iter().zip(&mut outcomes).filter(|(_, outcome)| lacks_topic(outcome));
         let (again, places): (Vec<_>, Vec<_>) = missed.map(|(outgoing, place)| (outgoing.clone(), place)).unzip();
         let sent = match restored {
             Ok(_) => self.broker.publish(&Destination::Topic(topic.to_owned()), &again).await,
             Err(error) => again.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
         };
+        // There is no third attempt. If the topic is missing again, the publisher gets an error that it can retry.
         for (place, outcome) in places.into_iter().zip(sent) {
             *place = if lacks_topic(&outcome) {
                 Err(self.kind().unavailable("the topic is being deleted"))

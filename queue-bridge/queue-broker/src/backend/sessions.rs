@@ -45,10 +45,13 @@ impl BrokerBackend {
                 self.open_session(&subscription.queue, &subscription.settings)?
             }
         };
+        // Names may contain dots, so `a.b` with `c` and `a` with `b.c` give the same queue name. The catalogue refuses
+        // a pull that has reached the session of the other pair.
         if session.queue().topic.as_deref() != Some(&names::topic(of.tenant, of.topic)) {
             self.find(of)?;
         }
         session.touch();
+        // Wait until the consumer runs. Before that, an empty window says nothing about the queue.
         let mut phase = session.phase.subscribe();
         let phase = timeout(OPEN_DEADLINE, phase.wait_for(|phase| *phase != Phase::Opening)).await;
         let is_open = match phase.ok().and_then(Result::ok).as_deref() {
@@ -61,13 +64,15 @@ impl BrokerBackend {
             Some(phase) => *phase == Phase::Open && !session.closing.is_requested(),
         };
         let (deliveries, next_timer) = session.change(|window, now| {
+            // A closing session is returning its messages to the broker, so it must not lease them.
             let deliveries = if is_open { window.pull(request, now) } else { Vec::new() };
             (deliveries, window.next_timer().map(|at| at.saturating_sub(now.steady)))
         });
         if !deliveries.is_empty() {
             return Ok(PullOutcome::Found(deliveries));
         }
-        // The waker of a session that is ending may never be quiet.
+        // A closing session may still have ready messages, and would wake the pull in a busy loop. The pull gets a
+        // notifier that never fires instead, and tries again after the interval.
         let ready = if is_open { session.ready.clone() } else { Arc::default() };
         let next_due = next_timer.filter(|_| is_open).map_or(SUPERVISE_INTERVAL, |time| time.min(SUPERVISE_INTERVAL));
         Ok(PullOutcome::Nothing { ready, next_due: Some(next_due) })
@@ -78,17 +83,21 @@ impl BrokerBackend {
         queue: &str,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<Settled>, BackendError> {
+        // Leases live only in a session's memory. Once it closes, the broker delivers their messages again.
         let Some(session) = self.session(queue).filter(|session| !session.closing.is_requested()) else {
             return Ok(vec![Settled::LeaseLost; actions.len()]);
         };
         let tags: Vec<Option<u64>> = session.change(|window, now| {
             actions.into_iter().map(|(receipt, action)| window.settle(receipt, action, now)).collect()
         });
+        // A retry or a dead letter is reported as settled only after the broker has confirmed its copy. Until then, a
+        // failover would bring the message back unchanged.
         let is_moving = |tag: &Option<u64>| tag.is_some_and(|tag| session.read(|window, _| window.is_moving(tag)));
         let mut moving: Vec<_> =
             session.read(|window, _| tags.iter().filter(|tag| tag.is_some_and(|tag| window.is_moving(tag))).collect());
         let all_moved = async {
             while !moving.is_empty() {
+                // The waiter is created before the check, so a confirm between the two is not missed.
                 let moved = session.moved.notified();
                 moving.retain(|tag| is_moving(tag));
                 if moving.is_empty() {
@@ -110,12 +119,15 @@ impl BrokerBackend {
     fn open_session(&self, queue: &Queue, settings: &SubscriptionSettings) -> Result<Arc<Session>, BackendError> {
         let this = self.this.upgrade().filter(|_| self.owns(&queue.name)).ok_or(BackendError::NotOwner)?;
         let mut sessions = self.sessions.lock();
+        // The check is made under the lock. A shutdown then either finds the new session and closes it, or prevents it
+        // from opening.
         if self.stop.is_requested() {
             return Err(BackendError::NotOwner);
         }
         let claim = sessions.entry(queue.name.clone()).or_insert_with(|| {
             let session = Arc::new(Session::new(queue.clone(), settings.clone(), self.environment.clone()));
             self.tasks.spawn("consumer of a queue", this.run_session(session.clone()));
+            // The claim is announced at once, to shorten the time in which replicas disagree about the owner.
             self.announce.notify_one();
             Claim { session, since: self.environment.clock.now() }
         });
@@ -130,6 +142,7 @@ impl BrokerBackend {
     }
 
     async fn run_session(self: Arc<Self>, session: Arc<Session>) {
+        // Moving stops with the consumer, because an original can no longer be acknowledged after that.
         let outcome = tokio::select! {
             outcome = self.broker.consume(&session) => outcome,
             never = self.move_parcels(&session) => match never {},
@@ -150,6 +163,7 @@ impl BrokerBackend {
             ignore_error(timeout(RETRY_PAUSE, self.stop.requested()).await, "the pause is over");
         }
         session.closing.request();
+        // The session is removed before its end is signalled, so a caller that waits for the end no longer finds it.
         self.counts.lock().note_end(&session);
         self.sessions.lock().remove(queue);
         session.phase.send_if_modified(|phase| {
@@ -193,6 +207,8 @@ impl BrokerBackend {
                 confirmed.map(|(parcel, _)| parcel),
                 self.environment.clock.now(),
             );
+            // Only a confirmed copy lets the original be acknowledged. A crash in between duplicates the message, but
+            // cannot lose it.
             session.change(|window, now| {
                 parcels
                     .iter()
@@ -208,7 +224,8 @@ impl BrokerBackend {
         let exists =
             |parcel: &Parcel| !self.catalogue.read().is_deleted(&parcel.destination, parcel.envelope.generation);
         let mut is_wanted: Vec<bool> = parcels.iter().map(exists).collect();
-        // This replica may not have read the latest definitions yet.
+        // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
+        // back a marker proves that the catalogue is current.
         if is_wanted.contains(&false) {
             if let Err(error) = self.write("marker", Change::Marker).await {
                 return parcels.iter().map(|_| Err(error.repeated(self.kind()))).collect();
@@ -233,6 +250,7 @@ impl BrokerBackend {
             self.reconcile_sessions();
             self.report_health();
             let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
+            // Delay steps are left out: they get no pulls, and must stay open to move their messages.
             for session in sessions.iter().filter(|session| session.queue().topic.is_some()) {
                 session.change(|window, now| window.expire(now));
                 if session.is_idle() {
@@ -248,6 +266,8 @@ impl BrokerBackend {
         for session in sessions {
             let queue = session.queue();
             let subscription = self.catalogue.read().subscriptions.get(&queue.name).cloned();
+            // The comparison includes the generation, so a subscription that was deleted and created again gets a new
+            // session.
             if !self.owns(&queue.name)
                 || (queue.topic.is_some() && subscription.as_ref().is_none_or(|one| one.queue != *queue))
             {
@@ -256,6 +276,8 @@ impl BrokerBackend {
                 session.change(|window, _| window.settings.clone_from(&subscription.settings));
             }
         }
+        // No pull opens a delay step, so its owner does that here. A starting replica has not heard the others yet, and
+        // would claim every step.
         let steps = if self.has_started() { self.catalogue.read().steps.clone() } else { Default::default() };
         for step in steps {
             ignore_error(self.open_session(&step.queue(), &SubscriptionSettings::default()), "another replica owns it");

@@ -29,6 +29,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior};
 
 /// How often settlements are committed. A replica that dies has those of this time delivered again.
+/// A shorter interval sends more commits to the group's coordinator.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
 /// A session that is full for this long pauses its partitions, so that it can poll for the events of its group. Pausing
 /// sooner would cost throughput, since it drops what was fetched ahead.
@@ -59,6 +60,7 @@ impl ClientContext for Member {
 
 impl ConsumerContext for Member {
     fn pre_rebalance(&self, consumer: &BaseConsumer<Self>, rebalance: &Rebalance<'_>) {
+        // An assignment is only noted here. The callback runs inside a poll, and reading the committed offsets blocks.
         if let Rebalance::Assign(list) = rebalance {
             let partitions = list.elements().iter().map(|one| (one.topic().to_owned(), one.partition())).collect();
             *self.assigned.lock() = Some(partitions);
@@ -101,6 +103,7 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
     }
     let member = Member { reporter: kafka.clients.reporter.clone(), ..Member::default() };
     {
+        // Counts of waiting messages use these positions, which are ahead of the committed offsets.
         let mut running = kafka.running.lock();
         running.retain(|_, positions| positions.strong_count() > 0);
         running.insert(queue.name.clone(), Arc::downgrade(&member.positions));
@@ -126,9 +129,11 @@ pub(super) async fn run(kafka: &Kafka, session: &Session) -> Result<(), BackendE
         Err(error) = feed.run() => Err(error),
         () = session.closed() => Ok(()),
     };
-    // Leaving the group revokes the partitions, which commits these.
+    // Record the last settlements. Leaving the group revokes the partitions, and that callback commits them.
     feed.acknowledge();
+    // Leases end before the member leaves the group, which can take seconds.
     session.close();
+    // A running commit holds a reference to the client, which leaves the group only when the last one is dropped.
     if let Some(committing) = feed.committing {
         ignore_error(tokio::time::timeout(BROKER_DEADLINE, committing).await, "the client closes when the commit ends");
     }
@@ -146,6 +151,8 @@ impl Feed<'_> {
         loop {
             let room = self.room();
             self.pause_or_resume(room).map_err(|error| self.kafka.clients.failed(&error))?;
+            // Group changes come first and records last, so a busy topic cannot delay a revocation or a commit. A full
+            // session stops polling until its partitions are paused, since a poll could return another record.
             tokio::select! {
                 biased;
                 () = member.changed.notified() => self.follow_group().await?,
@@ -168,6 +175,8 @@ impl Feed<'_> {
 
     fn pause_or_resume(&mut self, room: usize) -> KafkaResult<()> {
         self.full_since = (room == 0).then(|| self.full_since.unwrap_or_else(Instant::now));
+        // Fetching resumes only when over a tenth of the prefetch is free. Otherwise a slow consumer would cause a
+        // pause and a new fetch for every message that it settles.
         if !self.is_paused && self.full_since.is_some_and(|since| since.elapsed() > PAUSE_AFTER) {
             self.consumer.pause(&self.consumer.assignment()?)?;
             self.is_paused = true;
@@ -184,10 +193,12 @@ impl Feed<'_> {
             return Err(KIND.unavailable("the group is rebalancing"));
         }
         let Some(partitions) = member.assigned.lock().take() else { return Ok(()) };
+        // Other members hold all partitions, so no record and no end of a partition will arrive to open the session.
         if partitions.is_empty() {
             self.session.opened();
         }
         self.unread_count = Some(partitions.len());
+        // The commits are read before any record is handled, because their metadata lists the records to skip.
         *member.positions.lock() = committed(&self.kafka.clients, self.consumer, partitions).await?;
         Ok(())
     }
@@ -196,6 +207,7 @@ impl Feed<'_> {
     fn deliver(&mut self, first: KafkaResult<BorrowedMessage<'_>>, room: usize) -> Result<(), BackendError> {
         let (consumer, mut batch, mut bytes, mut next) = (self.consumer, Vec::new(), 0, Some(first));
         let mut step_count = 0;
+        // Any poll may run the revocation callback. A record that comes after it is left to the partition's next owner.
         while let Some(polled) = next.take().filter(|_| !consumer.context().is_revoked.load(Ordering::Relaxed)) {
             match polled {
                 Ok(record) => {
@@ -205,11 +217,15 @@ impl Feed<'_> {
                 Err(error) => self.note(&error)?,
             }
             step_count += 1;
+            // Before the first assignment is processed, another poll could return a record whose partition has no
+            // position yet. The byte limit is needed because the session's memory is checked only between batches.
             let is_assigned = self.unread_count.is_some();
             if is_assigned && step_count < room.min(BATCH_MESSAGES.into()) && bytes < basics::MIB {
                 next = consumer.recv().now_or_never();
             }
         }
+        // The session opens with its first messages, or when all partitions are read to their ends. The messages are
+        // handed over first, so that a waiting pull does not find an empty window.
         let is_open = !batch.is_empty() || self.unread_count == Some(0);
         self.session.deliver(batch);
         if is_open {
@@ -225,6 +241,7 @@ impl Feed<'_> {
         let found = positions.binary_search_by(|((topic, partition), _)| (topic.as_str(), *partition).cmp(&place));
         let index = found.map_err(|_| KIND.unavailable("the group is rebalancing"))?;
         match positions[index].1.fetched(record.offset()) {
+            // Offsets are unique only within a partition, so the session gets tags that grow in the order of delivery.
             Fetched::Deliver => {
                 self.last_tag += 1;
                 self.places.insert(self.last_tag, (index, record.offset()));
@@ -270,6 +287,8 @@ impl Feed<'_> {
 
     fn commit(&mut self) {
         let member = self.consumer.context();
+        // Transaction markers and aborted records have offsets but are never delivered. At the end of a partition the
+        // client's position is adopted, or they would count as waiting messages.
         if std::mem::take(&mut self.has_reached_end) {
             let read = self.consumer.position().unwrap_or_default();
             for ((topic, partition), progress) in member.positions.lock().iter_mut() {
@@ -278,6 +297,8 @@ impl Feed<'_> {
                 }
             }
         }
+        // Only one commit runs at a time, so an older one cannot overwrite a newer one. The flag is cleared before the
+        // positions are read, so a settlement during the commit causes another.
         if self.committing.as_ref().is_some_and(|last| !last.is_finished())
             || !member.is_dirty.swap(false, Ordering::Relaxed)
         {

@@ -62,6 +62,7 @@ pub(super) async fn committed<C: ConsumerContext + 'static>(
             let metadata = basics::contain_panic(|| element.metadata()).unwrap_or_default();
             positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
         }
+        // The consumer finds a record's partition by binary search.
         positions.sort_by(|one, other| one.0.cmp(&other.0));
         Ok(positions)
     };
@@ -114,6 +115,8 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
             at_time = consumer.offsets_for_times(times, BROKER_DEADLINE / 2)?;
             at_time.elements().iter().try_for_each(|element| element.error())?;
         }
+        // A partition without a record at or after the time moves to its end. The retry topic always does, since a seek
+        // refers only to the published topic.
         let offsets = list_of(watermarks.iter().map(|(partition, (low, high))| {
             match at_time.find_partition(&partition.0, partition.1).map(|element| element.offset()) {
                 Some(found @ Offset::Offset(_)) => (partition, found),
@@ -122,6 +125,7 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
             }
         }))?;
         match patiently(|| consumer.commit(&offsets, CommitMode::Sync)) {
+            // This client has not joined the group, and Kafka accepts such a commit only while the group is empty.
             Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::UnknownMemberId)) => Ok(false),
             committed => committed.map(|()| true),
         }

@@ -29,6 +29,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// How often the queue of unrouted messages is counted until it is empty.
+/// The subscription's own queue is not consumed until then, so a longer interval delays its messages.
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a session has nothing to lease before it gets the dropped deliveries again.
 const STARVED_AFTER: Duration = Duration::from_secs(2);
@@ -51,13 +52,15 @@ struct Feed<'s> {
     dropped_tags: Vec<u64>,
     /// Whether the session had nothing to lease at the last check.
     was_starved: bool,
-    /// The largest payload and the number of messages since the prefetch was last judged.
+    /// The largest payload and the number of messages since the prefetch was last evaluated.
     largest: usize,
     judged_count: u32,
 }
 
 pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), BackendError> {
     let (mut prefetch, mut tag_base) = (session.prefetch(), 0);
+    // Each pass is one connection. A session outlives its connection only when it reconnects on purpose, while it is
+    // empty, to fetch dropped deliveries again or to change the prefetch.
     loop {
         let name = format!("consumer of {}", session.queue().name);
         let connection = tokio::select! {
@@ -89,6 +92,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             Ok(Some(next)) => (prefetch, tag_base) = (next, tag_base + feed.highest_tag),
             Ok(None) => return Ok(()),
             Err(error) => {
+                // The library ends the connection at a message that it cannot parse. Unless that message is removed,
+                // every later session fails at it too.
                 if unreadable::is_reported(events).await {
                     // The next session goes on where this search ends.
                     timeout(BROKER_DEADLINE, set_aside_unreadable(broker, session, prefetch))
@@ -107,6 +112,8 @@ impl Feed<'_> {
         let (session, queue) = (self.session, self.session.queue());
         let backlog = queue.topic.as_deref().filter(|_| queue.takes_backlog).map(layout::unrouted);
         let open = async {
+            // A quorum queue that another program declared may drop messages after a number of deliveries, and each
+            // idle close would use up one of them.
             if !layout::ensure_subscription(connection, queue).await? {
                 session.keep_while_idle();
                 tracing::warn!(
@@ -134,6 +141,8 @@ impl Feed<'_> {
         starvation_check.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut lost = std::pin::pin!(lost(connection));
         loop {
+            // Closing and acknowledgements come before deliveries, so a busy queue cannot delay them. The last
+            // acknowledgements are sent before the connection closes, or their messages would be delivered again.
             tokio::select! {
                 biased;
                 () = session.closed() => return self.acknowledge(connection, &channel).await.map(|()| None),
@@ -165,9 +174,13 @@ impl Feed<'_> {
     }
 
     fn deliver(&mut self, batch: Vec<Delivery>) {
+        // After one delivery is dropped, all later ones are too, even if memory is free again. They would otherwise
+        // overtake it.
         let is_out_of_memory = self.dropped.is_some() || self.session.is_out_of_memory();
         let mut kept = Vec::with_capacity(batch.len());
         for delivery in batch {
+            // Both consumers share the channel's tags, so a lower tag may still be unread in the other's buffer. It
+            // counts as unacknowledged, which keeps a cumulative acknowledgement from covering it.
             self.unacknowledged.extend(self.highest_tag + 1..=delivery.delivery_tag);
             self.highest_tag = self.highest_tag.max(delivery.delivery_tag);
             (self.largest, self.judged_count) =
@@ -188,6 +201,7 @@ impl Feed<'_> {
         let is_starved = !self.session.has_ready() && !self.session.is_out_of_memory();
         // Only a used-up prefetch rules out a newer delivery that is on its way, and would overtake the returned ones.
         let keeps_order = self.dropped == Some(false) || self.unacknowledged.len() >= usize::from(self.prefetch);
+        // The session must be starved at two checks in a row, so that a brief gap does not cause a second transfer.
         if !(std::mem::replace(&mut self.was_starved, is_starved) && is_starved && keeps_order) {
             return Ok(());
         }
@@ -202,15 +216,18 @@ impl Feed<'_> {
 
     /// The prefetch of a new connection, when one is due. That has to wait until the session is empty.
     fn next_prefetch(&mut self) -> Option<u16> {
+        // A new connection is due after deliveries were dropped. A reduced prefetch is also evaluated again after ten
+        // times as many messages. Closing a connection returns its messages, so the session must hold none.
         let (full, is_judged) = (self.session.prefetch(), self.judged_count >= 10 * u32::from(self.prefetch));
         if (self.dropped.is_none() && (self.prefetch == full || !is_judged)) || self.session.held_count() > 0 {
             return None;
         }
+        // A full prefetch of the largest recent payload should take at most half of the session's memory.
         let fitting = self.session.bytes_max() / 2 / (self.largest as u64).max(1);
         let fitting = u16::try_from(fitting).unwrap_or(full).clamp(1, full);
         (self.largest, self.judged_count) = (0, 0);
         match self.dropped {
-            // A smaller prefetch could change their order.
+            // A dropped delivery had an ordering key, and a smaller prefetch could reorder the returned messages.
             Some(true) => {
                 let queue = self.session.queue().name.as_str();
                 tracing::warn!(
@@ -221,15 +238,18 @@ impl Feed<'_> {
                 Some(self.prefetch)
             }
             Some(false) => Some(fitting),
+            // Nothing was dropped, so the cost of a new connection is paid only if the prefetch at least doubles.
             None => (fitting / 2 >= self.prefetch).then_some(fitting),
         }
     }
 
     async fn acknowledge(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
         let tags = self.session.take_acks().into_iter().filter_map(|tag| tag.checked_sub(self.tag_base));
+        // RabbitMQ closes the channel at a tag that it does not know, so only this connection's open tags are sent.
         let mut tags: Vec<u64> = tags.filter(|tag| self.unacknowledged.remove(tag)).collect();
         tags.sort_unstable();
-        // One frame acknowledges all below the oldest open message.
+        // One cumulative frame acknowledges all tags below the oldest unsettled one. Each tag above it needs its own
+        // frame.
         let below = tags.partition_point(|tag| self.unacknowledged.first().is_none_or(|open| tag < open));
         let ack = |(index, tag): (usize, &u64)| channel.basic_ack(*tag, BasicAckOptions { multiple: index < below });
         let acks: Vec<_> = tags.iter().enumerate().skip(below.saturating_sub(1)).map(ack).collect();
@@ -248,6 +268,7 @@ async fn next_batch(consumers: &mut [Consumer]) -> Result<Vec<Delivery>, RabbitE
     let (first, index, _) = futures_util::future::select_all(consumers.iter_mut().map(StreamExt::next)).await;
     let mut batch = vec![first.ok_or(RabbitError::Cancelled)??];
     let mut bytes = batch[0].data.len() as u64;
+    // The session's memory is checked only between batches, so the byte limit bounds how far it can be exceeded.
     while batch.len() < usize::from(BATCH_MESSAGES)
         && bytes < basics::MIB
         && let Some(next) = consumers[index].next().now_or_never()
@@ -289,6 +310,7 @@ async fn set_aside_unreadable(broker: &RabbitMq, session: &Session, prefetch: u1
         }
         let (sequence, dead) = (now.0.unsigned_abs() / 1_000, Some((DeadReason::Refused, now)));
         let envelope = Envelope { sequence, dead, error: unreadable::REASON.to_owned(), ..Envelope::default() };
+        // The next step of the search acknowledges the original, so the dead letter must be confirmed first.
         broker.publish_routed(&destination, &[Outgoing { message: &message, envelope }]).await.remove(0)?;
     }
     Ok(())

@@ -45,10 +45,13 @@ impl Batch {
         let is_within = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
         if let Some(lines) = self.shredded() {
             for (number, key) in lines.keys().iter().enumerate() {
+                // A column below the path is part of an object at the path. A column above it may hold a list that the
+                // path reaches into.
                 related |= u128::from(is_within(&key.path, path) || is_within(path, &key.path)) << number;
                 if *key.path != *path || !lines.has_values(number) {
                     continue;
                 }
+                // Values of the JSON column still need parsing, so their records count among the others.
                 match (key.kind == BodyKind::Json).then(|| lines.values(number)) {
                     Some(AttributeColumn::Str(texts)) => json = Some(texts),
                     _ => numbers.push(number),
@@ -81,7 +84,7 @@ impl<'a> BodyField<'a> {
             None => BooleanBuffer::new_set(self.batch.len()),
             Some(lines) => self.known_others(lines).unwrap_or_else(|| {
                 let others = lines.find_others(self.path, &self.numbers, self.related);
-                // One query opened the batch, and its length limits the number of paths.
+                // This cache needs no limit: a batch belongs to one query, whose length bounds the number of paths.
                 lines.shreds.others.lock().push((self.path.into(), others.clone()));
                 others
             }),
@@ -128,6 +131,7 @@ impl<'a> BodyField<'a> {
         let mut renderer = self.renderer.borrow_mut();
         let (renderer, line) = renderer.get_or_insert_with(|| (Renderer::new(lines), Vec::new()));
         line.clear();
+        // Unrelated values are left blank, so their columns are never loaded.
         renderer.put(row, line, |column| self.related >> column & 1 == 1);
         read(BodySource::Line(as_text(line)))
     }
@@ -142,11 +146,14 @@ impl<'a> ShreddedLines<'a> {
     pub fn message_columns(self) -> &'a [(usize, BooleanBuffer)] {
         self.shreds.messages.get_or_init(|| {
             let mut columns = Vec::new();
+            // First, each skeleton names the column that would hold the message of its lines.
             let by_row = self.by_skeleton([None; 2], |format| {
                 let column = self.message_column(format);
                 columns.extend(column.filter(|column| !columns.contains(column)));
                 column
             });
+            // That choice assumes a plain sentence. An empty string, a template or a wrapped line can change the
+            // message, so records with such a string are left to the ordinary parser.
             let with_rows = |column: usize| {
                 let AttributeColumn::Str(strings) = self.values(column) else { return None };
                 let are_plain: Vec<bool> = strings.texts().iter().map(|text| text.is_some_and(is_sentence)).collect();
@@ -169,33 +176,42 @@ impl<'a> ShreddedLines<'a> {
         *self.shreds.has_empty_body.get_or_init(|| {
             let all = BooleanBuffer::new_set(self.batch.len());
             let others = self.message_columns().iter().fold(all, |others, (_, rows)| &others ^ rows);
+            // `any` would stop at the first empty body, and leave the later ones unloaded.
             others.set_indices().filter(|row| self.line(*row).is_empty()).count() > 0
         })
     }
 
     /// The column whose string is the message of a skeleton's lines, provided that the string is a sentence.
     fn message_column(self, format: &str) -> Option<usize> {
+        // The ordinary parser runs on a line whose values are marks, and the mark that it returns names the column. So
+        // the rules for finding a message exist only once.
         let mark = self.mark(&message_in_body(ValueKind::Str, &self.marked_line(format, None)?)?)?;
         (self.keys()[mark.column].kind == BodyKind::Str).then_some(mark.column)
     }
 
     fn find_others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {
         let records = self.batch.len();
+        // The columns' value counts can prove that every record with fields has the path in one of them. No skeleton is
+        // read then.
         if self.batch.group().is_some_and(|group| group.is_covered_by(columns)) {
             return BooleanBuffer::new_unset(records);
         }
         // A line with the field has the path's first name in a key, unless escapes or doubled braces hide it.
         let first_name = memmem::Finder::new(path.split(['.', '{', '}']).next().unwrap_or_default());
         let mut skeleton = Skeleton::default();
+        // A record without fields never has the path, and a line that is stored as text always may.
         let are_others = self.by_skeleton([false, true], |format| {
             if first_name.find(format.as_bytes()).is_none() && memchr(b'\\', format.as_bytes()).is_none() {
                 return false;
             }
             self.read_skeleton(format, &mut skeleton);
             let mut used = skeleton.placeholders.iter().map(|placeholder| placeholder.column);
+            // A column is filled only where the path is unambiguous, so these lines have no second value.
             if used.clone().any(|column| columns.contains(&column)) {
                 return false;
             }
+            // The path may reach into a value of a JSON column, which the skeleton does not show. Otherwise the keys in
+            // the skeleton decide.
             used.any(|column| related >> column & 1 == 1 && self.keys()[column].kind == BodyKind::Json)
                 || may_have_path(&self.blank_line(&skeleton), path)
         });

@@ -116,9 +116,12 @@ impl BodyKeyCounts {
 
     /// The keys that get columns, the most frequent first. A path gets one for each of its types.
     pub(crate) fn frequent(self, records_per_value_max: u64) -> Vec<BodyKey> {
+        // A path is counted over all of its types. One that only a single record has never gets a column, however small
+        // the sample is.
         let total_min = self.records.div_ceil(records_per_value_max).max(2);
         let paths = self.by_path.into_iter().map(|(path, counts)| (Reverse(counts.iter().sum::<u64>()), path, counts));
         let mut paths: Vec<_> = paths.filter(|(total, ..)| total.0 >= total_min).collect();
+        // Ties are broken by path, so the choice does not depend on the order of the hash map.
         paths.sort_unstable();
         let keys = paths.iter().flat_map(|(_, path, counts)| {
             let kinds = KINDS.into_iter().filter(|kind| counts[*kind as usize] > 0);

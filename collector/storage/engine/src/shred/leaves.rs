@@ -28,6 +28,8 @@ pub(super) struct Leaf {
 /// Lists the values of a body in their order; `None` when the body has no fields.
 pub(super) fn find_leaves(kind: ValueKind, line: &str, leaves: &mut Vec<Leaf>) -> Option<()> {
     leaves.clear();
+    // This must match the definition of `model::BodyPath`, because queries look for no fields in a body that is refused
+    // here.
     if line.len() > STRUCTURED_BODY_BYTES_MAX || !matches!(kind, ValueKind::Str | ValueKind::Map) {
         return None;
     }
@@ -39,6 +41,8 @@ pub(super) fn find_leaves(kind: ValueKind, line: &str, leaves: &mut Vec<Leaf>) -
         return json_leaves(line, line, 1, leaves);
     }
     logfmt::walk(line, &mut |key, value| {
+        // String columns are read with the escapes of JSON, so a value fits only if JSON gives it the same meaning. The
+        // unquoted `C:\new` would get a line break. A bare key means true, and has no text to store.
         let (text, fits) = match value {
             Written::Nothing => (&key[key.len()..], false),
             Written::Plain(text) => (text, !text.bytes().any(|byte| byte < b' ' || byte == b'\\')),
@@ -62,6 +66,7 @@ fn json_leaves(line: &str, object: &str, depth: usize, leaves: &mut Vec<Leaf>) -
         if is_opened(value, depth) {
             return json_leaves(line, value, depth + 1, leaves).is_some();
         }
+        // Strings keep their escapes, since loggers escape different characters and the line must come back exactly.
         let (text, (kind, bits, decimals)) = match json::string(value) {
             Some(text) => (text, (BodyKind::Str, 0, 0)),
             None => (value, scalar(value).unwrap_or((BodyKind::Json, 0, 0))),
@@ -75,6 +80,7 @@ fn json_leaves(line: &str, object: &str, depth: usize, leaves: &mut Vec<Leaf>) -
 fn scalar(value: &str) -> Option<(BodyKind, u64, u8)> {
     match value {
         "true" | "false" => Some((BodyKind::Bool, u64::from(value == "true"), 0)),
+        // As an integer it would be rendered without its sign.
         "-0" => None,
         _ => match value.parse::<i64>() {
             Ok(number) => Some((BodyKind::Int, number.cast_unsigned(), 0)),
@@ -101,6 +107,7 @@ fn range_in(line: &str, piece: &str) -> Range<usize> {
 
 /// The path of each leaf of a line; `None` where it may name another value, or cannot name a column.
 pub(super) fn paths_of(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
+    // Objects get no column, but their paths are collected too, because they can collide with those of values.
     let (mut paths, mut objects) = (Vec::with_capacity(leaves.len()), Vec::new());
     if is_json(line) {
         json_paths(line, Some(""), 1, &mut paths, &mut objects);
@@ -113,10 +120,14 @@ pub(super) fn paths_of(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
     for (path, kind) in of_leaves.chain(objects.iter().map(|path| (path, None))) {
         seen.entry(path).and_modify(|known| known.0 = true).or_insert((false, kind == Some(BodyKind::Json)));
     }
+    // Queries trust a column without reading the skeleton, so a path must name exactly one value. It may not if it
+    // occurs twice, as in `{"a.b":1,"a":{"b":2}}`, or if a prefix is repeated or may be a list, as in
+    // `{"a":[1],"a.0":2}`.
     let is_unique = |path: &&String| {
         let mut prefixes = path.match_indices('.').filter_map(|(dot, _)| seen.get(&path[..dot]));
         !seen[path.as_str()].0 && prefixes.all(|prefix| *prefix == (false, false))
     };
+    // A map that stays whole has paths, but no leaves.
     paths.iter().take(leaves.len()).map(|path| path.as_ref().filter(is_unique).cloned()).collect()
 }
 
@@ -129,6 +140,7 @@ fn json_paths(
     objects: &mut Vec<String>,
 ) {
     json::members(object, &mut |key, value| {
+        // The values below an unusable key are still listed, without paths, so that the list lines up with the leaves.
         let path = prefix.and_then(|prefix| joined(prefix, &json::unescaped(key)));
         if !is_opened(value, depth) {
             return leaves.push(path);
@@ -150,6 +162,7 @@ pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
     }
     let mut is_found = false;
     json::members(line, &mut |key, value| {
+        // A key may contain dots, so every key that is a prefix of the path is tried.
         let Some(rest) = path.strip_prefix(&*json::unescaped(key)) else { return };
         let is_within = |rest| value.starts_with('[') || value.starts_with('{') && may_have_path(value, rest);
         is_found |= rest.is_empty() || rest.strip_prefix('.').is_some_and(is_within);

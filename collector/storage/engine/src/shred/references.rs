@@ -49,11 +49,14 @@ impl<'a> Referenced<'a> {
     /// The reference that a record's string can begin with, and the rest of the string.
     #[inline]
     pub(super) fn shorten<'t>(&mut self, row: usize, text: &'t str) -> Option<(&'static str, &'t str)> {
+        // A time must equal the record's up to the second. The reference also covers the digits of the fraction that
+        // match. The rest, such as the zone, stays text, so the string comes back exactly.
         if text.len() >= SECONDS_BYTES && text.as_bytes()[DATE_BYTES] == b'T' {
             let same = self.time(row).iter().zip(text.bytes()).take_while(|(own, other)| **own == *other).count();
             let digits = same.checked_sub(SECONDS_BYTES)?.saturating_sub(1);
             return Some((TIME_REFERENCES[digits], &text[time_bytes(digits)..]));
         }
+        // An id is replaced only when it is the whole string and in lower case, as `expand` writes it.
         let index = ID_REFERENCES.iter().position(|(_, width)| text.len() == 2 * width)?;
         (self.id(index, row)? == text.as_bytes()).then_some((ID_REFERENCES[index].0, ""))
     }
@@ -82,6 +85,7 @@ impl<'a> Referenced<'a> {
     fn time(&mut self, row: usize) -> &[u8] {
         let nanos = self.times.get_or_insert_with(self.load_times)[row];
         let day = nanos.div_euclid(DAY_NANOS);
+        // The date is formatted only when the day changes, since this runs for every record.
         if self.day.replace(day) != Some(day) {
             self.time[..DATE_BYTES].copy_from_slice(&Timestamp(nanos).to_string().as_bytes()[..DATE_BYTES]);
         }

@@ -84,6 +84,7 @@ fn leading_number(text: &str) -> Option<(u8, &str)> {
 fn put_literal(text: &str, out: &mut String) {
     let mut start = 0;
     for brace in memchr::memchr2_iter(b'{', b'}', text.as_bytes()) {
+        // Each brace ends one slice and also begins the next, which writes it twice.
         out.push_str(&text[std::mem::replace(&mut start, brace)..=brace]);
     }
     out.push_str(&text[start..]);

@@ -66,6 +66,7 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
     let mut leaves = Vec::new();
     for row in 0..records {
         let (kind, line) = bodies.get(row);
+        // A null skeleton tells queries that the body has no fields, so they never parse it.
         if find_leaves(kind, line, &mut leaves).is_none() {
             kept.append_value(line);
             codes.append_null();
@@ -78,13 +79,16 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
                 set_bit(&mut present[usize::from(*column)], row);
             }
         }
+        // A line with no value in any column stays text. Its skeleton is empty rather than null, because queries must
+        // still parse it for fields.
         kept.append_value(if code == KEPT { line } else { "" });
         codes.append_value(code);
     }
     let (codes, mut formats, mut kept) = (codes.finish(), outlines.formats.finish(), kept.finish());
     formats.shrink_to_fit();
     kept.shrink_to_fit();
-    // Reading one record unpacks a whole dictionary, but only one page of plain strings.
+    // Large sets of skeletons are stored as plain strings. Reading one record unpacks a whole dictionary, but only one
+    // page of plain strings.
     let skeletons = match formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
         true => Arc::new(DictionaryArray::new(codes, Arc::new(formats))),
         false => arrow_select::take::take(&formats, &codes, None).expect("each code has a format"),
@@ -137,6 +141,8 @@ impl<'k> Outlines<'k> {
 
     /// The code of a line's skeleton, and the column of each leaf.
     fn plan(&mut self, line: &str, leaves: &[Leaf]) -> (i32, &[Option<u8>]) {
+        // The outline includes each value's type and decimals: the type selects the column, and the decimals are part
+        // of the placeholder.
         self.outline.clear();
         let mut start = 0;
         for leaf in leaves {
@@ -150,6 +156,7 @@ impl<'k> Outlines<'k> {
         if let Some(code) = plan.code {
             return (code, &plan.columns);
         }
+        // Only values with a column become placeholders. The others stay in the skeleton as text.
         let (skeleton, mut start) = (&mut self.skeleton, 0);
         skeleton.clear();
         for (leaf, column) in leaves.iter().zip(&plan.columns).filter_map(|(leaf, column)| Some((leaf, (*column)?))) {
@@ -160,12 +167,15 @@ impl<'k> Outlines<'k> {
         skeleton.text.push_str(&line[start..]);
         let code = i32::try_from(self.formats.len()).expect("a row group has fewer than 2^31 records");
         self.formats.append_value(skeleton.format());
+        // The next line of this outline can reuse the skeleton only if no value stayed in it.
         plan.code = (skeleton.placeholders.len() == leaves.len()).then_some(code);
         (code, &plan.columns)
     }
 
     /// Adds the plan for the current outline, and returns its index.
     fn add_plan(&mut self, line: &str, leaves: &[Leaf]) -> usize {
+        // Keys that contain ids give each line a new outline, so the cache is bounded. Codes that were already assigned
+        // stay valid, because the skeletons are kept.
         if self.known_bytes > OUTLINE_BYTES_MAX {
             (self.known, self.plans, self.known_bytes) = Default::default();
         }
@@ -189,7 +199,8 @@ enum Builder {
     Double(Float64Builder),
 }
 
-/// This mark composes with an equals sign before it, so a line may not have the words of a value that begins with it.
+/// This combining mark composes with the equals sign of a logfmt pair. The words of a line can therefore differ from
+/// those of a value that begins with it.
 const LONG_SOLIDUS: char = '\u{338}';
 
 impl Builder {
@@ -211,6 +222,8 @@ impl Builder {
                     own.write_str(reference).expect("writing to memory does not fail");
                     (text, *spelling) = (rest, Spelling::Referring.max(*spelling));
                 }
+                // Escapes can make a value's words differ from the line's, so queries must not rule out this column by
+                // the text index. The test comes after the reference is split off, whose backslash is no escape.
                 if text.as_bytes().contains(&b'\\') || text.starts_with(LONG_SOLIDUS) {
                     *spelling = Spelling::Escaped;
                 }
