@@ -6,7 +6,8 @@
 //! - every file or folder of the repository that one of these names in a string, and the whole folder of a script;
 //! - the whole repository, if it has a check that reads all of it.
 //!
-//! Too many inputs only cost a rerun, while a missing one would keep a stale pass. So every rule here errs on the side of more.
+//! Too many inputs only cost a rerun, while a missing one would keep a stale pass. So the rules err on the side of more.
+//! The exception is a bare word in a script, such as "docs": it counts only on a line that has a path or a call that takes one.
 //!
 //! Start at [`Sources::inputs`].
 
