@@ -5,9 +5,6 @@ mod contract;
 #[path = "../../collector/query/executor/src/tests/language_page/examples.rs"]
 mod examples;
 mod faults;
-#[path = "../../collector/query/executor/src/tests/fixture.rs"]
-#[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
-mod fixture;
 mod moving;
 mod operation;
 mod promql_scripts;

@@ -254,7 +254,7 @@ impl Sources {
     fn paths_named_in(&self, path: &str) -> BTreeSet<String> {
         let rust_file = self.rust_files.get(path);
         let text = self.tree.text(path);
-        let is_product = rust_file.is_some_and(|file| !file.is_test && file.crate_name != "testkit");
+        let is_product = rust_file.is_some_and(|file| !file.is_test && !file.crate_name.ends_with("testkit"));
         // The product reads the repository only while it is compiled. The tasks of xtask read it when they run.
         let is_relevant = match rust_file {
             Some(file) if is_product && file.crate_name != "xtask" => text.contains("include_"),

@@ -24,7 +24,7 @@ pub(crate) fn run(checkout: &Path) -> Result<(), Failure> {
 fn product_lines(tree: &Tree) -> BTreeMap<String, usize> {
     let mut lines = BTreeMap::new();
     let mut count = |name: &str, text: &str| *lines.entry(name.to_string()).or_default() += text.lines().count();
-    for file in tree.rust_files().iter().filter(|file| !file.is_test && file.crate_name != "testkit") {
+    for file in tree.rust_files().iter().filter(|file| !file.is_test && !file.crate_name.ends_with("testkit")) {
         count(&file.crate_name, &file.text);
     }
     for (path, text) in &tree.files {

@@ -1,12 +1,12 @@
 //! Each collector answers for all: searches, tails, traces, PromQL and deletes.
 
-use super::fixture::{new_logs, record};
 use super::{Fleet, name_of, plan_of};
 use crate::calls::*;
 use crate::endings::{all_spans, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
 use clickhouse_store::{Insert, KnownStreams, Run};
 use model::{CollectorId, Signal, SpanKind};
+use query_testkit::{new_logs, record};
 use record_store::RetentionRules;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};

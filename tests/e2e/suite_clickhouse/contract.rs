@@ -1,7 +1,6 @@
 //! Searches over three shards find exactly what the naive reference finds, in its order.
 
 use super::examples::search_examples;
-use super::fixture::{NOW, Standing, TENANT, exact, new_logs, record, record_with, request_of, unlimited_guard};
 use super::three_shards;
 use basics::{MemoryBudget, TenantId, TenantName, Timestamp};
 use clickhouse_store::{ClickHouseStore, Client, ClientSettings, Insert, KnownStreams, Run};
@@ -10,6 +9,7 @@ use model::{CollectorId, Filter, Record, RecordPosition, Signal, TimeRange, Time
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
+use query_testkit::{NOW, Standing, TENANT, exact, new_logs, record, record_with, unlimited_guard};
 use record_store::{RecordStore, RetentionRule, RetentionRules, Snapshot};
 use service::SystemClock;
 use std::cmp::Reverse;
@@ -124,6 +124,10 @@ impl Shards {
         assert_eq!((result.cut_short, counts.filter(|(_, count)| *count > 0).collect()), (None, want), "{filter:?}");
         guard.fetches().rows
     }
+}
+
+fn request_of(filter: Filter) -> SearchRequest {
+    SearchRequest { filter, range: TimeRange::ALL, limit: 10_000, before: None, after_sequence: None }
 }
 
 #[test]

@@ -126,6 +126,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("allocator", Process),
     with_io("outrigger", Process),
     with_io("testkit", Tooling),
+    with_io("query-testkit", Tooling),
     with_io("tests", Tooling),
     with_io("bench", Tooling),
     with_io("xtask", Tooling),
@@ -264,12 +265,12 @@ fn refuse(tree: &Tree, verdict: impl Fn(&Edge<'_>) -> Option<String>) -> Vec<Fin
     edges(&members).iter().filter_map(|edge| verdict(edge).map(|why| edge.refused(&why))).collect()
 }
 
-/// Product code uses only earlier crates. Tests may also use the rest of their group, and `testkit`.
+/// Product code uses only earlier crates. Tests may also use the rest of their group, and the testkits.
 pub(super) fn downward(tree: &Tree) -> Vec<Finding> {
     refuse(tree, |edge| {
         let is_allowed = match edge.dependency.kind {
             DependencyKind::Product => rank_of(edge.to) < rank_of(edge.from),
-            DependencyKind::Tests => edge.to.group <= edge.from.group || edge.to.name == "testkit",
+            DependencyKind::Tests => edge.to.group <= edge.from.group || edge.to.name.ends_with("testkit"),
         };
         (!is_allowed).then(|| "it comes later in xtask/src/tidy/groups.rs".to_string())
     })

@@ -84,8 +84,5 @@ pub mod scanning {
     pub use filter::Stop;
 }
 
-// The test fixture is shared with `filter` and `insights`, so it calls this crate by name.
-#[cfg(test)]
-extern crate self as executor;
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,6 @@ mod collectors;
 mod corpus;
 mod damaged_shapes;
 mod endings;
-#[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
 pub(crate) mod fixture;
 mod histograms;
 mod hostile;

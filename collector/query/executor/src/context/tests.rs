@@ -1,10 +1,8 @@
 use super::*;
-use crate::tests::fixture::{
-    Dataset, dataset, exact, guard_of, record, sealed_snapshot_of, snapshot_of, unlimited_guard,
-};
 use basics::Timestamp;
 use proptest::prelude::*;
 use proptest::sample::Index;
+use query_testkit::{Dataset, dataset, exact, guard_of, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
 
 /// The records around one of the world, by looking at all of them.
 fn naive(dataset: &Dataset, request: &ContextRequest) -> (Vec<Record>, Vec<Record>) {

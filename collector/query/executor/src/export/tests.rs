@@ -1,10 +1,10 @@
 use super::*;
 use crate::pipeline::tests::value;
-use crate::tests::fixture::{NOW, dataset, exact, guard_of, range, record, request_of};
-use crate::tests::fixture::{sealed_snapshot_of, snapshot_of, unlimited_guard};
+use crate::tests::fixture::{expected_records, request_of};
 use crate::{QueryGuard, SearchRequest};
 use model::Value;
 use proptest::prelude::*;
+use query_testkit::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
 use testkit::generate;
 
 fn request(filter: &Filter, range: TimeRange) -> ExportRequest {
@@ -60,7 +60,7 @@ proptest! {
     fn all_that_matches_comes_once_and_in_order(
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
-        let want = dataset.expected_records(&SearchRequest { range, ..request_of(filter.clone()) });
+        let want = expected_records(&dataset, &SearchRequest { range, ..request_of(filter.clone()) });
         let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once));
         prop_assert_eq!(exact(&got), exact(&want));
     }
@@ -69,7 +69,7 @@ proptest! {
     fn exports_that_time_cuts_short_go_on_without_loss(
         dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 1..8u64,
     ) {
-        let want = dataset.expected_records(&request_of(filter.clone()));
+        let want = expected_records(&dataset, &request_of(filter.clone()));
         let mut request = request(&filter, TimeRange::ALL);
         let mut rows = Vec::new();
         // Time may run out at any check, also before the first slice. An export of one record then moves on to the next cut.
@@ -88,7 +88,7 @@ proptest! {
 
     #[test]
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
-        let want = dataset.expected_records(&request_of(Filter::All));
+        let want = expected_records(&dataset, &request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
         let rows = exported(&dataset.snapshot, request, 5, 1_000);
         prop_assert_eq!(rows.len(), want.len());

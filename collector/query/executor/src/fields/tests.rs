@@ -1,7 +1,7 @@
 use super::*;
 use crate::pipeline::tests::{matching, value};
-use crate::tests::fixture::{dataset, guard_of, range, record, record_with, snapshot_of, text, unlimited_guard};
 use proptest::prelude::*;
+use query_testkit::{dataset, guard_of, range, record, record_with, snapshot_of, text, unlimited_guard};
 use std::collections::BTreeMap;
 use testkit::{generate, naive};
 

@@ -1,16 +1,16 @@
 //! The filter of a plan, its steps and the four ways of counting must all agree with what entries show.
 
 use super::*;
-use crate::tests::fixture::{
-    NOW, TENANT, dataset, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts, text,
-    unlimited_guard,
-};
 use crate::tests::shredded::shredded_dataset;
 use filter::CutShort;
 use logql::{Grouping, LogQuery, Query, RangeFunction, Statistic};
 use model::{Severity, Stream};
 use proptest::prelude::*;
 use proptest::sample::select;
+use query_testkit::{
+    NOW, TENANT, dataset, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts, text,
+    unlimited_guard,
+};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,10 +1,9 @@
 use super::*;
-use crate::tests::fixture::{
-    NOW, TENANT, guard_of, record, request_of, snapshot_of, store_with_parts, unlimited_guard,
-};
+use crate::tests::fixture::request_of;
 use crate::{HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use model::Record;
 use proptest::prelude::*;
+use query_testkit::{NOW, TENANT, guard_of, record, snapshot_of, store_with_parts, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::time::Duration;
 use testkit::decoded_records::log_batch_of;

@@ -1,9 +1,9 @@
 use super::counts::shape_of;
 use super::*;
 use crate::pipeline::tests::matching;
-use crate::tests::fixture::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, unlimited_guard};
 use model::Value;
 use proptest::prelude::*;
+use query_testkit::{NOW, dataset, exact, guard_of, range, record, sealed_snapshot_of, unlimited_guard};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use testkit::generate;

@@ -6,10 +6,6 @@ mod page;
 
 use super::{Cell, PipelineRequest, PipelineResult, PipelineRows};
 use crate::limits::CONTEXT_HITS_MAX;
-use crate::tests::fixture::{
-    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, record, record_with, sealed_snapshot_of, snapshot_of,
-    text, unlimited_guard,
-};
 use crate::{CutShort, QueryError, QueryGuard, pipeline};
 use filter::limits::SLICE_RECORDS;
 use model::{
@@ -17,6 +13,10 @@ use model::{
     TimeRange, TimeStep, Value,
 };
 use proptest::prelude::*;
+use query_testkit::{
+    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, record, record_with, sealed_snapshot_of, snapshot_of,
+    text, unlimited_guard,
+};
 use record_store::Snapshot;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

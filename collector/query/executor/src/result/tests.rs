@@ -1,6 +1,6 @@
 use super::*;
-use crate::tests::fixture::{snapshot_of, unlimited_guard};
 use proptest::prelude::*;
+use query_testkit::{snapshot_of, unlimited_guard};
 use testkit::generate;
 
 proptest! {

@@ -1,7 +1,7 @@
-use crate::tests::fixture::{NOW, guard_of, record_with, sealed_snapshot_of, store_with_parts, text, unlimited_guard};
 use crate::{HistogramRequest, PipelineRequest, PipelineResult, PipelineRows, histogram, pipeline};
 use basics::Timestamp;
 use model::{Record, Severity, Stream, TimeRange, TimeStep};
+use query_testkit::{NOW, guard_of, record_with, sealed_snapshot_of, store_with_parts, text, unlimited_guard};
 use record_store::Snapshot;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,7 +39,7 @@ fn run_query(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineRes
 #[test]
 fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
     let records = records();
-    let (sealed, in_memory) = (sealed_snapshot_of(&records), crate::tests::fixture::snapshot_of(&records));
+    let (sealed, in_memory) = (sealed_snapshot_of(&records), query_testkit::snapshot_of(&records));
     for query in [
         "| stats count()",
         "service:cart | stats count()",
@@ -59,7 +59,7 @@ fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
 #[test]
 fn row_groups_at_the_edge_of_a_range_are_read() {
     let records = records();
-    let (sealed, in_memory) = (sealed_snapshot_of(&records), crate::tests::fixture::snapshot_of(&records));
+    let (sealed, in_memory) = (sealed_snapshot_of(&records), query_testkit::snapshot_of(&records));
     let range = TimeRange { start: second(13), end: second(101) };
     let query = "level:error | stats count() by service, 20s";
     let (result, rows) = run_query(&sealed, query, range);
@@ -79,12 +79,12 @@ fn row_groups_at_the_edge_of_a_range_are_read() {
 fn deleted_records_are_not_counted() {
     let store = store_with_parts();
     let records = records();
-    store.append(vec![crate::tests::fixture::new_logs(1, &records, None)]);
+    store.append(vec![query_testkit::new_logs(1, &records, None)]);
     assert!(store.freeze());
     store.seal().unwrap();
     let deleted = 1 << 20 | 30;
-    store.hide(crate::tests::fixture::TENANT, vec![deleted], (second(30), second(30)), NOW).unwrap();
-    let (result, rows) = run_query(&store.snapshot(crate::tests::fixture::TENANT), "| stats count()", TimeRange::ALL);
+    store.hide(query_testkit::TENANT, vec![deleted], (second(30), second(30)), NOW).unwrap();
+    let (result, rows) = run_query(&store.snapshot(query_testkit::TENANT), "| stats count()", TimeRange::ALL);
     assert_eq!(rows, ["[Value(Int(119))]"]);
     assert_eq!(result.work.groups_opened, 1, "the row group that held it");
 }

@@ -1,9 +1,7 @@
 use super::*;
-use crate::tests::fixture::{
-    Dataset, TENANT, dataset, exact, guard_of, new_logs, record, snapshot_of, unlimited_guard,
-};
 use model::Signal;
 use proptest::prelude::*;
+use query_testkit::{Dataset, TENANT, dataset, exact, guard_of, new_logs, record, snapshot_of, unlimited_guard};
 use record_store::RecordStore;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,11 +1,12 @@
 //! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head and in
 //! parts.
 
-use super::fixture::{NOW, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
+use super::fixture::request_of;
 use crate::matching::matches_of;
 use crate::scan::{Scan, Window};
 use crate::search;
 use model::{Record, TimeRange, Value};
+use query_testkit::{NOW, record, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
 use record_store::Snapshot;
 
 fn found(snapshot: &Snapshot, compiled: &str) -> usize {
@@ -103,7 +104,7 @@ fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
     let snapshot = sealed_snapshot_of(&records);
     for (compiled, groups) in [("timeout", 0), ("refused", 1)] {
         let (filter, window) = (search_lang::parse(compiled, NOW).unwrap(), Window::of(TimeRange::ALL));
-        let scan = Scan::new(&snapshot, &filter, window, &super::fixture::unlimited_guard()).unwrap();
+        let scan = Scan::new(&snapshot, &filter, window, &query_testkit::unlimited_guard()).unwrap();
         let (result, _) = matches_of(&scan, None, &unlimited_guard()).unwrap();
         assert_eq!((result.matched, scan.sources.work().groups_with_texts), (1, groups), "{compiled}");
     }

@@ -6,8 +6,8 @@
 mod probes;
 
 use probes::{Probe, ProbeResult, all_probes};
+use query_testkit::{NOW, TENANT};
 
-use super::fixture::{NOW, TENANT};
 use crate::CutShort;
 use basics::{Disk, Timestamp, error_chain};
 use model::{Record, Severity, SpanId, Stream, TraceId, Value};

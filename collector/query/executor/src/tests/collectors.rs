@@ -2,13 +2,14 @@
 //!
 //! A database hands a scan the batches of several collectors. Here they come from three stores, and the suite `clickhouse` has the real one.
 
-use super::fixture::{NOW, TENANT, exact, new_logs, range, record, request_of, text, unlimited_guard};
+use super::fixture::request_of;
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
 use engine::{RemoteFile, RemoteParts};
 use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep};
 use proptest::collection::vec;
 use proptest::prelude::*;
+use query_testkit::{NOW, TENANT, exact, new_logs, range, record, text, unlimited_guard};
 use record_store::{
     DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, NewRecords, PartSettings, RecordStore,
     Selection, Snapshot,

@@ -1,9 +1,9 @@
 //! A search in a part whose stored shapes are damaged reads the texts instead.
 
-use super::fixture::{NOW, TENANT, new_logs, record, unlimited_guard};
 use crate::matching::matches_of;
 use crate::scan::{Scan, Window};
 use model::{Record, Signal, TimeRange};
+use query_testkit::{NOW, TENANT, new_logs, record, unlimited_guard};
 use record_store::{PartSettings, RecordStore};
 use std::path::Path;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ fn damaged_shapes_are_tried_once_for_a_part_and_nothing_is_missed() {
         let store = open();
         let snapshot = store.snapshot(TENANT);
         let scan =
-            Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &super::fixture::unlimited_guard()).unwrap();
+            Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &query_testkit::unlimited_guard()).unwrap();
         let (result, _) = matches_of(&scan, None, &unlimited_guard()).unwrap();
         assert_eq!(result.matched, want, "{compiled}");
         let read = scan.sources.work().index_bytes_read;

@@ -1,7 +1,4 @@
-use super::fixture::{
-    NOW, SteppingClock, TENANT, exact, guard_of, new_logs, record, request_of, sealed_snapshot_of, snapshot_of,
-    store_with_parts, unlimited_guard,
-};
+use super::fixture::request_of;
 use crate::{
     CutShort, HistogramRequest, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest, histogram,
     pipeline, search,
@@ -9,6 +6,10 @@ use crate::{
 use basics::{ErrorClass, MemoryBudget, Timestamp};
 use filter::limits::{FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use model::{Field, Filter, Record, Term, TextTarget, TimeRange};
+use query_testkit::{
+    NOW, SteppingClock, TENANT, exact, guard_of, new_logs, record, sealed_snapshot_of, snapshot_of, store_with_parts,
+    unlimited_guard,
+};
 use record_store::{NewRecords, RecordStore, Snapshot};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,8 +1,8 @@
-use super::fixture::{Dataset, dataset, guard_of, range, record, snapshot_of, unlimited_guard};
 use crate::{CutShort, HistogramRequest, HistogramResult, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
 use proptest::prelude::*;
+use query_testkit::{Dataset, dataset, guard_of, range, record, snapshot_of, unlimited_guard};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use testkit::{generate, naive};
@@ -92,7 +92,7 @@ fn what_cannot_be_counted_is_refused() {
 #[test]
 fn a_histogram_that_is_cut_short_says_so() {
     let snapshot = snapshot_of(&[record("x")]);
-    let now = super::fixture::NOW.0;
+    let now = query_testkit::NOW.0;
     let ask = |guard| histogram(&snapshot, &request(now - 5, now + 5, 1), &guard).unwrap();
     let late = ask(guard_of(1, 1 << 30));
     assert_eq!((late.cut_short, late.matched, late.buckets.len()), (Some(CutShort::Deadline), 0, 10));

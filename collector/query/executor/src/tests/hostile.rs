@@ -1,9 +1,9 @@
 //! Valid queries that want too much of long and varied records: each keeps to its memory, and looks often whether others wait.
 
-use super::fixture::{NOW, guard_of, record, record_with, sealed_snapshot_of, snapshot_of, text};
 use crate::{ExportRequest, FieldsRequest, PipelineRequest, QueryGuard, export, fields, pipeline};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::{Filter, Record, TimeRange};
+use query_testkit::{NOW, guard_of, record, record_with, sealed_snapshot_of, snapshot_of, text};
 use record_store::Snapshot;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};

@@ -5,9 +5,10 @@
 
 mod examples;
 
-use super::fixture::{self, NOW, request_of, sealed_snapshot_of, snapshot_of, unlimited_guard};
+use super::fixture::request_of;
 use crate::search;
 use examples::{blocks, search_examples};
+use query_testkit::{NOW, sealed_snapshot_of, snapshot_of, unlimited_guard};
 
 #[test]
 fn every_example_of_the_page_holds() {

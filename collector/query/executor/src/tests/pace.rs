@@ -1,9 +1,10 @@
 //! How soon a query notices that it must stop, whatever it is doing. Work is counted, not time.
 
-use super::fixture::{NOW, SteppingClock, record, record_with, request_of, snapshot_of, text};
+use super::fixture::request_of;
 use crate::{QueryGuard, search};
 use basics::MemoryBudget;
 use model::{Record, Stream, Value};
+use query_testkit::{NOW, SteppingClock, record, record_with, snapshot_of, text};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,10 +1,11 @@
-use super::fixture::{Dataset, dataset, exact, guard_of, range, record, request_of, snapshot_of, unlimited_guard};
+use super::fixture::{expected_records, request_of};
 use crate::{CutShort, QueryGuard, SearchRequest, SearchResult, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
+use query_testkit::{Dataset, dataset, exact, guard_of, range, record, snapshot_of, unlimited_guard};
 use testkit::generate;
 
 /// A place at a record or beside it: where the ends of a query's range are told apart.
@@ -62,7 +63,7 @@ proptest! {
     fn every_record_that_matches_is_found_once_and_in_order(
         (dataset, request) in dataset_and_request(), slice_records in 1..12usize,
     ) {
-        let want = dataset.expected_records(&request);
+        let want = expected_records(&dataset, &request);
         let mut pages = Vec::new();
         let found = all_pages(&dataset, &request, slice_records, unlimited_guard, |result| {
             assert_eq!(result.cut_short, None);
@@ -80,7 +81,7 @@ proptest! {
         for filter in filters {
             let request = request_of(filter);
             let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
-            prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
+            prop_assert_eq!(exact(&result.records), exact(&expected_records(&dataset, &request)), "{:?}", request.filter);
             prop_assert_eq!(result.matched, result.records.len() as u64);
             prop_assert_eq!(result.next, None);
             prop_assert!(result.scanned <= dataset.records.len() as u64);
@@ -103,7 +104,7 @@ proptest! {
             assert!(result.cut_short.is_none() || result.next.is_some(), "{result:?}");
             assert!(result.cut_short.is_some() || result.next.is_none() || result.records.len() == request.limit);
         });
-        prop_assert_eq!(exact(&found), exact(&dataset.expected_records(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&expected_records(&dataset, &request)), "{:?}", request);
     }
 
     #[test]
@@ -114,7 +115,7 @@ proptest! {
         let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |result| {
             assert!(matches!(result.cut_short, None | Some(CutShort::Memory)));
         });
-        prop_assert_eq!(exact(&found), exact(&dataset.expected_records(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&expected_records(&dataset, &request)), "{:?}", request);
     }
 }
 

@@ -4,11 +4,12 @@
 //! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; older ones stay
 //! unchanged.
 
-use super::fixture::{NOW, TENANT, request_of, unlimited_guard};
+use super::fixture::request_of;
 use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search};
 use basics::{Disk, TenantId, Timestamp};
 use engine::MergeOutcome;
 use model::{Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
+use query_testkit::{NOW, TENANT, unlimited_guard};
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,6 @@
 //! Parts whose JSON and logfmt lines are in columns return the same lines and results as the naive reference.
 
-use super::fixture::{Dataset, NOW, TENANT, check, exact, new_logs, record, request_of, unlimited_guard};
-use super::fixture::{guard_of, sealed_snapshot_of, store_with_parts, text};
+use super::fixture::{check, expected_records, request_of};
 use crate::{SearchRequest, search};
 use basics::{MIB, Timestamp};
 use filter::CutShort;
@@ -9,6 +8,10 @@ use model::{BodyPath, Field, Filter, Record, RecordField, Signal, TextTarget, Va
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
+use query_testkit::{
+    Dataset, NOW, TENANT, exact, guard_of, new_logs, record, sealed_snapshot_of, store_with_parts, text,
+    unlimited_guard,
+};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
@@ -125,7 +128,7 @@ proptest! {
         for request in [Filter::All].into_iter().chain(filters).map(request_of) {
             let result = search(&dataset.snapshot, &request, &unlimited_guard()).unwrap();
             prop_assert_eq!(result.cut_short, None);
-            prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
+            prop_assert_eq!(exact(&result.records), exact(&expected_records(&dataset, &request)), "{:?}", request.filter);
         }
     }
 }

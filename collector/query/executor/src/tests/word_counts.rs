@@ -1,13 +1,13 @@
 //! Counts of words and phrases over several parts and workers, against the naive reference. The vocabulary is small, so
 //! that the same word stands in shapes, in variables, in attributes and behind escapes.
 
-use super::fixture::{NOW, TENANT, new_logs, range, record, store_with_parts, text, unlimited_guard};
 use crate::{Cell, PipelineRequest, PipelineRows, pipeline};
 use basics::Timestamp;
 use model::{Record, Stream, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
+use query_testkit::{NOW, TENANT, new_logs, range, record, store_with_parts, text, unlimited_guard};
 use std::sync::Arc;
 
 const WORDS: &[&str] =

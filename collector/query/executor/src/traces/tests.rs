@@ -1,10 +1,10 @@
 mod as_sent;
 
 use super::*;
-use crate::tests::fixture::{TENANT, unlimited_guard};
 use basics::{Clock, MemoryBudget, Timestamp};
 use engine::PartSettings;
 use model::Signal;
+use query_testkit::{TENANT, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

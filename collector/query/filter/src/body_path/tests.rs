@@ -1,8 +1,9 @@
 use super::*;
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::{Record, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
+use query_testkit::{record, record_with, text};
 use testkit::{generate, naive};
 
 /// What a table shows for a path, as the engine reads it.

@@ -1,6 +1,7 @@
-use crate::tests::fixture::{NOW, check, record, record_with, text};
+use crate::tests::check;
 use basics::Timestamp;
 use model::{Record, Severity, TraceId, Value};
+use query_testkit::{NOW, record, record_with, text};
 
 #[test]
 fn numbers_are_compared_whatever_their_type() {

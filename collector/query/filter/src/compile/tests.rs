@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::fixture::NOW;
+use query_testkit::NOW;
 
 fn show(node: &Node) -> String {
     let joined = |parts: &[Node]| parts.iter().map(show).collect::<Vec<_>>().join(" ");

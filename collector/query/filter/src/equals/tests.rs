@@ -1,6 +1,7 @@
 use super::*;
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::{Record, SpanId, Stream, TraceId, Value};
+use query_testkit::{record, record_with, text};
 use std::sync::Arc;
 
 #[test]

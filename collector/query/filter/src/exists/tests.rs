@@ -1,5 +1,6 @@
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::{Record, Severity, Stream, TraceId, Value};
+use query_testkit::{record, record_with, text};
 use std::sync::Arc;
 
 #[test]

@@ -1,5 +1,6 @@
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::Value;
+use query_testkit::{record, record_with, text};
 
 #[test]
 fn an_address_is_found_by_the_network_it_is_in() {

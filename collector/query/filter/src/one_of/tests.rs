@@ -1,7 +1,8 @@
 use super::*;
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::{Record, Severity, TraceId, Value};
 use proptest::prelude::*;
+use query_testkit::{record, record_with, text};
 use std::cmp::Ordering;
 
 #[test]

@@ -1,8 +1,8 @@
 use super::*;
-use crate::tests::fixture::Standing;
 use basics::MemoryBudget;
 use proptest::collection::vec;
 use proptest::prelude::*;
+use query_testkit::Standing;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::{generate, naive};

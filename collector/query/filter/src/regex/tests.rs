@@ -1,11 +1,10 @@
 use super::*;
-use crate::tests::fixture::{
-    check, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text, unlimited_guard,
-};
+use crate::tests::{check, request_of};
 use executor::{QueryError, search};
 use model::{Filter, Record, TextTarget, TraceId, Value};
 use proptest::prelude::*;
 use proptest::sample::select;
+use query_testkit::{record, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
 use testkit::generate;
 
 proptest! {
@@ -38,7 +37,7 @@ proptest! {
     ) {
         let inside: String = parts.into_iter().flat_map(|(what, times)| [what, times]).collect();
         for regex in [inside.clone(), format!("({inside}){{{times}}}"), format!("(?:{inside}|x)*"), format!("(?i){inside}")] {
-            if search_lang::parse(&format!("/{regex}/"), crate::tests::fixture::NOW).is_ok() {
+            if search_lang::parse(&format!("/{regex}/"), query_testkit::NOW).is_ok() {
                 prop_assert!(compile(&regex).is_ok(), "{}", regex);
             }
         }

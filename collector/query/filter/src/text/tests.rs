@@ -1,5 +1,6 @@
-use crate::tests::fixture::{check, record, record_with, text};
+use crate::tests::check;
 use model::{Record, Stream, TraceId, Value};
+use query_testkit::{record, record_with, text};
 use std::sync::Arc;
 
 fn list(values: &[&str]) -> Value {

@@ -1,10 +1,10 @@
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, record_with, snapshot_of, standing_guard, text};
 use basics::Timestamp;
 use executor::scanning::scrambled;
 use executor::{MatchingRequest, matching};
 use model::{Present, Severity, SpanKind, TraceId, Value};
 use proptest::prelude::*;
+use query_testkit::{NOW, TENANT, guard_of, record_with, snapshot_of, standing_guard, text};
 use record_store::{NewRecords, RecordStore};
 use std::time::Duration;
 use testkit::spans::{failed, of_kind, span, span_batch_of, with};

@@ -11,8 +11,8 @@ mod stops;
 mod tenants;
 
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use model::{Record, RecordPosition, Severity, SpanKind, Value};
+use query_testkit::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
 use std::time::Duration;

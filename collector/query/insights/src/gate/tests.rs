@@ -1,7 +1,7 @@
 use super::evidence::{Contrast, Share, clear_from};
 use super::*;
-use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use model::{ProxyRole, Severity, SpanKind, TraceId};
+use query_testkit::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use std::sync::Arc;
 use testkit::spans::{failed, of_kind, of_proxy, span, span_batch_of, with};

@@ -2,12 +2,10 @@ mod typing_errors;
 
 use super::*;
 use crate::limits::{SOURCE_OPERATIONS_MAX, names_max};
-use crate::tests::fixture::{
-    NOW, Standing, SteppingClock, TENANT, new_logs, record, store_with_parts, text, unlimited_guard,
-};
 use basics::Timestamp;
 use live_series::FamilyView;
 use model::{Record, RecordPosition, Signal, Stream, Value};
+use query_testkit::{NOW, Standing, SteppingClock, TENANT, new_logs, record, store_with_parts, text, unlimited_guard};
 use record_store::{NewRecords, RecordStore, RetentionSettings};
 use std::path::Path;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 use super::*;
-use crate::tests::fixture::{
+use proptest::prelude::*;
+use query_testkit::{
     Dataset, NOW, dataset, guard_of, record, record_with, snapshot_of, standing_guard, text, unlimited_guard,
 };
-use proptest::prelude::*;
 use testkit::{generate, naive};
 
 fn run_query(query: &str, records: &[Record]) -> NoResultsReport {
@@ -23,7 +23,13 @@ fn check_near(query: &str, records: &[Record], want: &[&str]) {
     assert_eq!(near, want, "{query}");
     // What is suggested is found.
     for near in &result.near {
-        let request = crate::tests::fixture::request_of(near.filter.clone());
+        let request = executor::SearchRequest {
+            filter: near.filter.clone(),
+            range: TimeRange::ALL,
+            limit: 10_000,
+            before: None,
+            after_sequence: None,
+        };
         let alone = executor::search(&snapshot_of(records), &request, &unlimited_guard()).unwrap();
         let is_alone = run_query(query, records).conditions.len() == 1;
         assert!(alone.matched > 0 || !is_alone, "{query}: {near:?}");

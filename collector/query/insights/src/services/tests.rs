@@ -2,8 +2,8 @@ mod as_sent;
 mod fleet;
 
 use super::*;
-use crate::tests::fixture::{TENANT, guard_of, unlimited_guard};
 use model::{Record, Signal};
+use query_testkit::{TENANT, guard_of, unlimited_guard};
 use record_store::{NewRecords, RecordStore};
 use testkit::spans::{failed, of_kind, span, span_batch_of, with};
 

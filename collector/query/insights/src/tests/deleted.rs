@@ -1,17 +1,19 @@
-use crate::tests::fixture::{
-    NOW, TENANT, exact, new_logs, record, request_of, standing_guard, store_with_parts, text, unlimited_guard,
-};
 use crate::{CompareRequest, NoResultsRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
 use executor::{
     ContextRequest, ExportRequest, FieldsRequest, HistogramRequest, MatchingRequest, PatternsRequest, PipelineRequest,
-    TailRequest, context, export, fields, histogram, matching, patterns, pipeline, search, tail,
+    SearchRequest, TailRequest, context, export, fields, histogram, matching, patterns, pipeline, search, tail,
 };
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
+use query_testkit::{NOW, TENANT, exact, new_logs, record, standing_guard, store_with_parts, text, unlimited_guard};
 use record_store::{RecordStore, Snapshot};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
+
+fn request_of(filter: Filter) -> SearchRequest {
+    SearchRequest { filter, range: TimeRange::ALL, limit: 10_000, before: None, after_sequence: None }
+}
 
 fn filter_of(query: &str) -> Filter {
     search_lang::parse(query, NOW).unwrap()

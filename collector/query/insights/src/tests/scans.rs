@@ -1,8 +1,8 @@
-use crate::tests::fixture::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
 use crate::{CompareRequest, NoResultsRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
 use executor::*;
 use model::{Filter, Record, Signal, TimeRange, TimeStep, Value};
+use query_testkit::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::ops::ControlFlow;
 use std::path::Path;

@@ -1,6 +1,5 @@
 //! Results from the summaries of parts equal those from reading the same records in memory.
 
-use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, record, text, unlimited_guard};
 use crate::{FindingsRequest, findings};
 use basics::{Disk, Timestamp};
 use engine::MergeOutcome;
@@ -8,6 +7,7 @@ use executor::{CutShort, PatternsRequest, PatternsResult, QueryGuard, patterns};
 use model::{Record, Severity, Signal, Stream, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
+use query_testkit::{NOW, TENANT, exact, guard_of, new_logs, record, text, unlimited_guard};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

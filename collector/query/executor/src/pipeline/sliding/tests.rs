@@ -1,8 +1,8 @@
 use super::*;
-use crate::tests::fixture::{NOW, guard_of, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
 use crate::{ArrivalCursor, Cell, RuleRequest, pipeline, rule_pipeline};
 use basics::Timestamp;
 use model::{Record, Value};
+use query_testkit::{NOW, guard_of, record_with, sealed_snapshot_of, snapshot_of, text, unlimited_guard};
 
 fn second(number: u64) -> Timestamp {
     NOW.saturating_add(Duration::from_secs(number))

@@ -1,7 +1,6 @@
 //! Pipes give the same results on stored columns as on whole records.
 
 use super::{column, request, run, unnamed};
-use crate::tests::fixture::{NOW, TENANT, dataset, exact, new_logs, record, sealed_snapshot_of};
 use crate::tests::shredded::shredded_dataset;
 use model::{
     BodyPath, ChosenField, Field, Filter, ParseSyntax, Pipe, RecordField, Signal, SortKey, StatFunction, StatGroup,
@@ -9,6 +8,7 @@ use model::{
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
+use query_testkit::{NOW, TENANT, dataset, exact, new_logs, record, sealed_snapshot_of};
 use record_store::{NewRecords, RecordStore, Snapshot};
 use testkit::generate;
 use testkit::spans::{failed, span, span_batch_of};

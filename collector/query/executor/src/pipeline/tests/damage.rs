@@ -1,9 +1,9 @@
 //! A part whose bytes have changed never makes a figure: what is missing is told.
 
 use super::{PipelineRows, records, request, shown};
-use crate::tests::fixture::{NOW, TENANT, record_with, text, unlimited_guard};
 use crate::{CutShort, pipeline};
 use model::{Record, Value};
+use query_testkit::{NOW, TENANT, record_with, text, unlimited_guard};
 use record_store::{NewRecords, PartSettings, RecordStore};
 use std::path::Path;
 use std::sync::Arc;

@@ -6,9 +6,9 @@
 
 use super::{PipelineRows, request, run, shown};
 use crate::pipeline::Cell;
-use crate::tests::fixture::{NOW, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
 use basics::Timestamp;
 use model::{Record, Stream, Value};
+use query_testkit::{NOW, record, sealed_snapshot_of, snapshot_of, unlimited_guard};
 use std::sync::Arc;
 
 const PAGE: &str = include_str!("../../../../../../docs/reference/query-language.md");

@@ -1,9 +1,10 @@
 //! Queries against a damaged store, and when a result that lacks something is still right.
 
-use crate::tests::fixture::{NOW, TENANT, exact, request_of, unlimited_guard};
+use crate::tests::fixture::request_of;
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
 use basics::Timestamp;
 use model::{Record, TimeRange};
+use query_testkit::{NOW, TENANT, exact, unlimited_guard};
 use record_store::{RecordStore, Snapshot};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Reads the examples of docs/reference/query-language.md. The tests of ClickHouse include this file too.
 
-use super::fixture::{NOW, record, record_with};
 use model::{Filter, Level, Record, Severity, Value};
+use query_testkit::{NOW, record, record_with};
 use std::sync::Arc;
 
 const PAGE: &str = include_str!("../../../../../../docs/reference/query-language.md");

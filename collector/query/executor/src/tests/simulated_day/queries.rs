@@ -2,12 +2,12 @@
 
 use super::tenants::{Page, Tenant};
 use super::{KEEP, STEP};
-use crate::tests::fixture::{NOW, unlimited_guard};
 use crate::{
     Cell, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, SearchResult, histogram, pipeline, search,
 };
 use basics::Timestamp;
 use model::{Record, TimeRange, Value};
+use query_testkit::{NOW, unlimited_guard};
 use record_store::{RecordStore, Snapshot};
 use std::time::Duration;
 

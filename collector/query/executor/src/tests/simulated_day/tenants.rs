@@ -1,9 +1,9 @@
 //! A tenant: what it sent, which of that each of its queries finds, and how far it has read.
 
 use super::{BEGIN, LATE_MAX, STEP};
-use crate::tests::fixture::{NOW, record};
 use basics::{TenantId, Timestamp};
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
+use query_testkit::{NOW, record};
 use record_store::NewRecords;
 use std::sync::Arc;
 use std::time::Duration;

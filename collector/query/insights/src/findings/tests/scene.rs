@@ -73,7 +73,7 @@ impl Scene {
             }));
         }
         let (spans, lines): (Vec<Record>, Vec<Record>) = all.into_iter().partition(|record| record.span.is_some());
-        Scene::stored(crate::tests::fixture::snapshot_of(&lines), stored(&spans), seconds)
+        Scene::stored(query_testkit::snapshot_of(&lines), stored(&spans), seconds)
     }
 
     pub(super) fn stored(logs: Snapshot, spans: Snapshot, seconds: i64) -> Scene {

@@ -1,0 +1,16 @@
+//! Fixtures for the tests of the query crates: stores with known records, and guards that end a query on demand.
+//!
+//! They are not in `testkit`, because all its users would then have to build the stores. This crate does not depend on
+//! `executor`, whose unit tests would otherwise see two copies of each of its types.
+#![allow(clippy::unwrap_used, reason = "a fixture that cannot be built fails its test")]
+
+mod datasets;
+pub mod fleet;
+mod guards;
+mod records;
+mod stores;
+
+pub use datasets::{Dataset, dataset, range};
+pub use guards::{Standing, SteppingClock, guard_of, guard_with_grace, standing_guard, unlimited_guard};
+pub use records::{NOW, TENANT, exact, record, record_with, text};
+pub use stores::{check_search, new_logs, sealed_snapshot_of, snapshot_of, store_with_parts};
