@@ -2,8 +2,7 @@
 //!
 //! Start at [`Environments::of`].
 
-use crate::findings::query_text::equals;
-use crate::findings::{newest, oldest};
+use crate::query_text::equals;
 use basics::Timestamp;
 use executor::{HistogramRequest, QueryGuard, SearchRequest};
 use model::{ENVIRONMENT_KEYS, Environment, Filter, Signal, TimeRange, TimeStep, UNNAMED_SERVICE};
@@ -166,4 +165,14 @@ pub(crate) fn first_match(
         }
         Ok(_) | Err(_) => Some(range.start),
     }
+}
+
+/// The time of the oldest record, or before it.
+pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
+    snapshot.times().start
+}
+
+/// The time of the newest record, or after it.
+pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
+    snapshot.times().end
 }

@@ -13,8 +13,8 @@ mod search;
 pub use frames::Frame;
 pub(crate) use reader::Noted;
 
-use crate::findings::compared_from;
-use crate::findings::query_text::of_service;
+use crate::baseline::compared_from;
+use crate::query_text::of_service;
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::scanning::scan_all;

@@ -32,7 +32,6 @@ mod new_exceptions;
 mod operations;
 mod origin;
 mod outcomes;
-pub(crate) mod query_text;
 mod readings;
 mod releases;
 mod sample;
@@ -50,14 +49,16 @@ pub use incidents::{Finding, Incident, Severity};
 pub use life::Watcher;
 pub use messages::NewPattern;
 pub use releases::Release;
-pub(crate) use releases::first_seen;
 pub use shared::SharedValue;
 pub use tracked::TrackedIncident;
 
+use crate::baseline::compared_from;
+use crate::environments::newest;
+use crate::grid::Grid;
 use basics::Timestamp;
 use bursts::Bursts;
 use described::Evidence;
-use episodes::{Episode, Grid, LIKELIER};
+use episodes::{Episode, LIKELIER};
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, SearchResult, Work, search};
 use incidents::Found;
 use model::{Filter, Present, SeriesSource, ServiceNames, Signal, TimeRange};
@@ -67,9 +68,6 @@ use record_store::Snapshot;
 use releases::Course;
 use sample::Sample;
 use std::time::Duration;
-
-/// A range is compared with at least this much time before it: a fault would soon fill a shorter time, and look normal.
-const COMPARED_MIN: Duration = Duration::from_secs(3_600);
 
 /// Up to this many sealed records may be read one by one, which allows cells of seconds in a store's first hour.
 const READ_RECORDS_MAX: u64 = 300_000;
@@ -196,11 +194,6 @@ impl FindingsResult {
         all.sort_by_key(|finding| finding.id() != incident.finding);
         all
     }
-}
-
-/// The start of the time that a range is compared with.
-pub(crate) fn compared_from(range: TimeRange) -> Timestamp {
-    range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN))
 }
 
 /// Finds what is wrong in records that belong together.
@@ -331,12 +324,6 @@ fn name(found: &mut [Found]) {
     }
 }
 
-/// Tells a trace from the others of one query.
-pub(crate) fn trace_key(trace_id: &[u8; 16]) -> u64 {
-    let (halves, _) = trace_id.as_chunks::<8>();
-    u64::from_le_bytes(halves[0]).rotate_left(29) ^ u64::from_le_bytes(halves[1])
-}
-
 /// How many independent observations there are among events, each with its trace and its time.
 fn observations(events: impl Iterator<Item = (u64, i64)>) -> usize {
     let mut events: Vec<(u64, i64)> = events.collect();
@@ -349,16 +336,6 @@ fn observations(events: impl Iterator<Item = (u64, i64)>) -> usize {
 fn sealed_records(snapshot: &Snapshot, range: TimeRange) -> u64 {
     let parts = snapshot.parts().iter().filter(|part| !part.time_range().intersect(range).is_empty());
     parts.map(|part| part.entry().records).sum()
-}
-
-/// The time of the oldest record, or before it.
-pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
-    snapshot.times().start
-}
-
-/// The time of the newest record, or after it.
-pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
-    snapshot.times().end
 }
 
 /// An episode that reaches the last cell is not over until it has been quiet for this long.

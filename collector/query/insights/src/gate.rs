@@ -12,14 +12,14 @@ mod neighbours;
 mod profile;
 
 pub use changes::{Change, ChangeKind, Effect};
-pub(crate) use changes::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
 pub use evidence::Count;
 pub use profile::{Histogram, Profile, Step, StepRole, StepTally};
 
-use crate::findings::first_seen;
-use crate::findings::query_text::{equals, of_service};
+use crate::grid::Grid;
 use crate::limits::{GATE_BASELINE, GATE_JUDGED_MAX, GATE_LAST_PART_MAX, GATE_LOOKBACK, GATE_SETTLE, GATE_WARM_UP_MAX};
+use crate::query_text::{equals, of_service};
 use crate::services::Answering;
+use crate::versions::{FirstTimes, VERSION_FIELD, keep_earlier, scan_versions};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, search};
 use model::{Filter, Present, Record, Signal, TimeRange, Value};
@@ -28,8 +28,6 @@ use record_store::Snapshot;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The attribute that holds a version, unless the request names another.
-pub const VERSION_FIELD: &str = "service.version";
 /// The version before is the most frequent one among this many of the last records before the new one.
 const PREVIOUS_RECORDS: usize = 50;
 
@@ -388,6 +386,27 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
         true
     });
     changes
+}
+
+/// When each version of a service was first seen in a range. `None` stands for its records without a version.
+fn first_seen(
+    sources: Sources<'_>,
+    service: &str,
+    range: TimeRange,
+    effort: &mut Effort,
+) -> Result<BTreeMap<Option<Box<str>>, Timestamp>, QueryError> {
+    let grid = Grid::over_summaries(range);
+    let window = TimeRange { start: grid.time_of(0), end: range.end };
+    let mut senders = FirstTimes::new();
+    for snapshot in [sources.logs, sources.spans] {
+        let scan = scan_versions(snapshot, grid, window, &mut senders, sources.guard)?;
+        effort.add(scan.scanned, scan.cut_short);
+    }
+    let mut first = BTreeMap::new();
+    for ((_, version), time) in senders.into_iter().filter(|((id, _), _)| crate::query_text::is_meant(id, service)) {
+        keep_earlier(&mut first.entry(version).or_insert(Timestamp(time)).0, time);
+    }
+    Ok(first)
 }
 
 #[cfg(test)]

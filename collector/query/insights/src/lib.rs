@@ -5,19 +5,25 @@
 //!
 //! Start at [`services`], [`findings`], [`exceptions`], [`statements`], [`gate`], [`journey`], [`compare`], [`nothing`] and [`TenantNames`].
 
+mod baseline;
 mod compare;
 mod environments;
 mod exceptions;
 mod findings;
 mod gate;
+mod grid;
 mod journey;
 mod limits;
+mod margins;
 mod names;
 mod no_results;
+mod query_text;
 mod services;
 mod statements;
 mod text_attributes;
+mod trace_key;
 mod traffic;
+mod versions;
 
 pub use compare::{
     CompareRequest, CompareResult, ComparedStep, ComparedTraces, Comparison, Difference, DurationsRequest,
@@ -33,7 +39,7 @@ pub use findings::{
 };
 pub use gate::{
     Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateRequest, GateResult, Histogram, Profile, Side,
-    Sources, Step, StepRole, StepTally, VERSION_FIELD, Verdict, diff, gate, profile,
+    Sources, Step, StepRole, StepTally, Verdict, diff, gate, profile,
 };
 pub use journey::{RequestStep, StepKind, StepProxy, journey};
 pub use limits::NAME_BYTES_MAX;
@@ -48,6 +54,7 @@ pub use services::{
 };
 pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsResult, statements};
 pub use traffic::for_each_stream;
+pub use versions::VERSION_FIELD;
 
 #[cfg(test)]
 mod tests;

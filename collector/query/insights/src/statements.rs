@@ -12,7 +12,7 @@ mod catalog;
 mod normal_form;
 mod quoting;
 
-use crate::findings::query_text::{equals, of_service};
+use crate::query_text::{equals, of_service};
 use crate::services::{Figures, Requests};
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};

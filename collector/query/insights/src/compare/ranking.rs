@@ -8,8 +8,8 @@
 
 use super::table::{Column, Table};
 use super::{Comparison, Difference, Explanation, Relation, Side, Sides, count_sides};
-use crate::findings::query_text::of_shape;
 use crate::limits::{EVIDENCE_MIN, VALUES_PER_FIELD_MAX};
+use crate::query_text::of_shape;
 use model::{Amount, Field, Filter, Literal, RecordField, TextTarget};
 use std::collections::{BTreeMap, HashSet};
 use text_index::PLACEHOLDER;

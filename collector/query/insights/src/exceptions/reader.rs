@@ -2,9 +2,9 @@
 
 use super::ExceptionExample;
 use super::frames::{Frame, frame_keys, frame_lines, innermost};
-use crate::findings::trace_key;
-use crate::gate::VERSION_FIELD;
 use crate::text_attributes::TextAttributes;
+use crate::trace_key::trace_key;
+use crate::versions::VERSION_FIELD;
 use basics::{TextHash, Timestamp};
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop};

@@ -8,7 +8,7 @@
 use super::frames::{Frame, Layout, layout_of};
 use super::reader::{KEYS, Tally};
 use super::short_type;
-use crate::findings::query_text::{equals, of_texts, phrase, push_literally, texts_of};
+use crate::query_text::{equals, of_texts, phrase, push_literally, texts_of};
 use basics::TextHash;
 use model::limits::REGEX_BYTES_MAX;
 use std::cmp::Reverse;

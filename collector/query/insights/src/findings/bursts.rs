@@ -3,7 +3,8 @@
 //! Bursts are seen in two ways. Cells show all of them, unless the cells are wider than the pauses. The times of the
 //! newest bad spans show them in any range, unless one burst has more spans than the sample.
 
-use super::episodes::{Cell, Episode, Grid, calm_of, likelier};
+use super::episodes::{Cell, Episode, calm_of, likelier};
+use crate::grid::Grid;
 use basics::Timestamp;
 use std::time::Duration;
 

@@ -8,11 +8,10 @@
 //!
 //! Start at [`findings`].
 
-use super::query_text::of_service;
-use super::{
-    Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, compared_from, look,
-};
+use super::{Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, look};
+use crate::baseline::compared_from;
 use crate::environments::{Environments, first_match, queries_of};
+use crate::query_text::of_service;
 use basics::Timestamp;
 use executor::{QueryError, QueryGuard};
 use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};

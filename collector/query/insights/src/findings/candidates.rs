@@ -6,7 +6,7 @@
 use super::Inquiry;
 use super::episodes::{Cell, Episode, LIKELIER, episodes, rise, shift, shifted, sum};
 use super::operations::{Course, Courses, Example, Operation, rounded_up, slow_from};
-use crate::gate::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use crate::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
 use model::TimeRange;
 use record_store::traffic::{nanos_of_step, step_of};
 use std::collections::BTreeSet;

@@ -1,11 +1,12 @@
 //! The work that the traces of an episode led to, before it is counted.
 
 use super::bursts::{Bursts, with_recurrences};
-use super::episodes::{Episode, Grid};
+use super::episodes::Episode;
 use super::fault::{Called, Caller, Detail, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::operations::{Courses, Operation};
 use super::sample::Sample;
+use crate::grid::Grid;
 use basics::Timestamp;
 use model::{Amount, ProxyRefusal, Record, SpanStatus};
 use std::collections::{BTreeMap, BTreeSet};

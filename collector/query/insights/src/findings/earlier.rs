@@ -5,13 +5,15 @@
 
 use super::candidates::candidates;
 use super::described::Evidence;
-use super::episodes::{CELLS, Grid, is_clear, sum, whole};
+use super::episodes::{is_clear, sum, whole};
 use super::faults::{examples, faults};
 use super::incidents::Found;
 use super::operations::{Course, Courses, Operation};
 use super::sample::Sample;
-use super::{FindingsSources, Inquiry, oldest};
-use crate::gate::{SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use super::{FindingsSources, Inquiry};
+use crate::environments::oldest;
+use crate::grid::{CELLS, Grid};
+use crate::margins::{SLOWER_MARGINS, SLOWER_NANOS_MIN};
 use executor::QueryError;
 use model::TimeRange;
 use std::collections::BTreeSet;

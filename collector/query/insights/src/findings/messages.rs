@@ -3,14 +3,15 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use super::bursts::{Bursts, with_recurrences};
-use super::episodes::{BAD_MIN, CELLS, Cell, Episode, episodes, likelier, sum};
+use super::episodes::{BAD_MIN, Cell, Episode, episodes, likelier, sum};
 use super::incidents::Found;
 use super::measured::count_matches;
-use super::query_text::{of_service, of_texts, texts_of};
 use super::releases::Course;
 use super::sample::{Sample, shape_key};
 use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
 use super::{Inquiry, observations};
+use crate::grid::CELLS;
+use crate::query_text::{of_service, of_texts, texts_of};
 use basics::Timestamp;
 use executor::QueryError;
 use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};

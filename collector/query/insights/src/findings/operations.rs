@@ -3,8 +3,9 @@
 //! An operation is a service, a kind of span, a name, and for a call its callee.
 
 use super::Inquiry;
-use super::episodes::{CELLS, Cell};
-use super::query_text::{equals, of_service, one_of, phrase};
+use super::episodes::Cell;
+use crate::grid::CELLS;
+use crate::query_text::{equals, of_service, one_of, phrase};
 use crate::services::peer_of_class;
 use crate::traffic::{Selection, Wanted, count};
 use basics::Reservation;

@@ -4,14 +4,15 @@
 
 use super::bursts::Bursts;
 use super::described::{Evidence, measure_within};
-use super::episodes::{BAD_MIN, CELLS, Cell, Episode, LIKELIER, shift, shifted, sum};
+use super::episodes::{BAD_MIN, Cell, Episode, LIKELIER, shift, shifted, sum};
 use super::fault::{DetailKind, Fault, FaultKind};
 use super::incidents::{Found, begin_together};
 use super::operations::Operation;
 use super::origin::{fails_in_call, passed_on_by};
-use super::query_text::{equals, one_of};
 use super::sample::{Sample, StatusCode};
 use super::{Inquiry, candidates::Trouble};
+use crate::grid::CELLS;
+use crate::query_text::{equals, one_of};
 use executor::QueryError;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,12 +3,12 @@
 //! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
 
 use super::described::Evidence;
-use super::episodes::CELLS;
 use super::fault::{Called, Detail, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::measured::counted;
-use super::query_text::of_service;
 use super::{FindingsSources, Inquiry};
+use crate::grid::CELLS;
+use crate::query_text::of_service;
 use crate::services::NodeKind;
 use basics::Timestamp;
 use executor::QueryError;

@@ -16,9 +16,10 @@ mod tree;
 pub(super) use lines::{SampledLine, shape_key};
 pub(super) use spans::{SampledSpan, StatusCode};
 
-use super::episodes::{CELLS, whole};
+use super::episodes::whole;
 use super::operations::{Courses, Example, Operation, spread};
 use super::{FindingsSources, Inquiry};
+use crate::grid::CELLS;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::QueryError;
 use executor::scanning::{of_id, scan_all};

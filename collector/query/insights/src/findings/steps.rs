@@ -4,12 +4,13 @@
 
 use super::Inquiry;
 use super::described::Evidence;
-use super::episodes::{CELLS, Cell, Episode, shift, sum};
+use super::episodes::{Cell, Episode, shift, sum};
 use super::fault::{Detail, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::measured::counted;
 use super::releases::Release;
 use super::sample::Sample;
+use crate::grid::CELLS;
 use basics::Timestamp;
 use executor::QueryError;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

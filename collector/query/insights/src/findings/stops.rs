@@ -5,12 +5,13 @@
 
 use super::Inquiry;
 use super::described::{Evidence, sample};
-use super::episodes::{CELLS, Episode};
+use super::episodes::Episode;
 use super::fault::{Called, Detail, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::measured::{count_matches, counted};
 use super::operations::{Operation, spread};
 use super::origin;
+use crate::grid::CELLS;
 use basics::Timestamp;
 use executor::QueryError;
 use model::{Peer, PeerKind, SpanKind, TimeRange};

@@ -1,6 +1,7 @@
 mod causes;
 mod environments;
 mod exceptions;
+mod fleet;
 mod life;
 mod numbers;
 mod recorded;

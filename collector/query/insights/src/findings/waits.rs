@@ -4,12 +4,13 @@
 
 use super::Inquiry;
 use super::described::Evidence;
-use super::episodes::{CELLS, Cell, shift};
+use super::episodes::{Cell, shift};
 use super::fault::{Called, Detail, DetailKind, Fault, FaultKind};
 use super::incidents::Found;
 use super::measured::counted;
 use super::operations::{Operation, rounded_up};
 use super::sample::Sample;
+use crate::grid::CELLS;
 use basics::Timestamp;
 use executor::QueryError;
 use model::{Peer, SpanKind, TimeRange};

@@ -2,15 +2,11 @@
 
 use super::evidence::{Contrast, Count, Pair, Share, clear_from};
 use super::profile::{Histogram, Profile, Step, StepRole, StepTally};
-use crate::findings::query_text::{equals, of_shape};
+use crate::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use crate::query_text::{equals, of_shape};
 use std::time::Duration;
 use text_index::PLACEHOLDER;
 
-/// Failures matter from twice the old share, and half a percentage point more.
-pub(crate) const FAILURE_MARGIN: (f64, f64) = (2.0, 0.005);
-/// A duration matters if one of these quantiles grows by its factor, and by [`SLOWER_NANOS_MIN`].
-pub(crate) const SLOWER_MARGINS: [(f64, f64); 3] = [(0.5, 1.5), (0.9, 2.0), (0.99, 3.0)];
-pub(crate) const SLOWER_NANOS_MIN: i64 = 10_000_000;
 /// A message matters from five times its old rate, and once more in 200 requests.
 const MESSAGE_MARGIN: (f64, f64) = (5.0, 0.005);
 /// A new call is a regression by itself if most requests make it this often.

@@ -1,11 +1,12 @@
 //! What the callers of a service saw, and how its callees served others. Both come from the summaries of parts, which know no
 //! versions, so they are always compared with the time before.
 
-use super::changes::{Change, ChangeKind, Effect, FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN, percent};
+use super::changes::{Change, ChangeKind, Effect, percent};
 use super::evidence::{Contrast, Count, Share, clear_from};
 use super::profile::weight_of;
 use super::{Effort, Sources};
-use crate::findings::query_text::{is_meant, of_service};
+use crate::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use crate::query_text::{is_meant, of_service};
 use crate::services::Answering;
 use crate::traffic::{Selection, Wanted, count};
 use executor::QueryError;

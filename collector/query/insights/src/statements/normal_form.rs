@@ -11,7 +11,7 @@ use super::quoting::{
     Dialect, Unclear, check_bracket, comment_length, delimited_length, escaped_length, is_in_word, is_one_of,
     quoted_length, word_length,
 };
-use crate::findings::query_text::push_literally;
+use crate::query_text::push_literally;
 use model::limits::REGEX_BYTES_MAX;
 use std::ops::Range;
 

@@ -1,4 +1,7 @@
 use super::*;
+use crate::grid::{CELLS, Grid};
+use basics::Timestamp;
+use model::TimeRange;
 
 /// Cells of 100 each; `bad` gives the number of bad ones in a cell.
 fn series(bad: impl Fn(usize) -> u64) -> Vec<Cell> {

@@ -59,7 +59,7 @@ impl SampledSpan {
 
     /// Tells its trace from the others of the sample.
     pub(in crate::findings) fn trace(&self) -> u64 {
-        crate::findings::trace_key(&self.trace_id)
+        crate::trace_key::trace_key(&self.trace_id)
     }
 }
 

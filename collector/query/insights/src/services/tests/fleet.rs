@@ -1,9 +1,7 @@
 //! A fleet with every mix of SDKs and proxies. Its results are those that its generator counted, however its spans are
 //! spread over memory, parts and pieces.
 
-use crate::{
-    FindingsRequest, SeriesShape, ServicesRequest, findings, operations, service_graph, service_series, services,
-};
+use crate::{SeriesShape, ServicesRequest, operations, service_graph, service_series, services};
 use basics::Timestamp;
 use engine::MergeOutcome;
 use model::{Filter, ProxyRefusal, Record, Signal, SpanKind, TimeRange};
@@ -166,25 +164,6 @@ fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
 
 mod suite_proofs {
     use super::*;
-
-    #[test]
-    fn findings_from_summaries_have_the_figures_of_those_from_spans() {
-        let fleet = Fleet::of(5, 1_200);
-        let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
-        // Two hours before this end hold the data in cells of a minute.
-        let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
-        let run_query = |spans: &Snapshot| {
-            findings(crate::FindingsSources::of(&logs, spans), &FindingsRequest { range, limit: 5 }, &unlimited_guard())
-                .unwrap()
-        };
-        let read = run_query(&in_memory(&fleet.spans));
-        let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
-        assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));
-        assert_eq!(
-            run_query(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults,
-            read.faults
-        );
-    }
 
     #[test]
     fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {

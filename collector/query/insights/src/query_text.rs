@@ -28,7 +28,7 @@ pub(crate) fn phrase(field: &str, text: &str) -> String {
 }
 
 /// `field=value`, or `field in (…)` for several.
-pub(super) fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
+pub(crate) fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
     let only = values.len() == 1;
     let values: Vec<String> = values.map(word).collect();
     if only { format!("{field}={}", values.concat()) } else { format!("{field} in ({})", values.join(", ")) }
