@@ -292,7 +292,7 @@ pub(crate) const SUITES: &[Suite] = &[
         summary: "findings, notifications and the web UI for overlapping faults in Django, Celery, PostgreSQL and Express",
         budget: seconds(190),
         installation: seconds(120),
-        subjects: &["insights", "alerts"],
+        subjects: &["insights", "findings", "alerts"],
         needs: &[LINUX, Need::Node, PYTHON, POSTGRESQL, LIBRARY, CHROMIUM, KOREAN_FONTS, WEB_PACKAGES],
         ..USUAL
     },
@@ -301,7 +301,7 @@ pub(crate) const SUITES: &[Suite] = &[
         summary: "the accuracy of findings on 46 published faults, and their false alarms",
         budget: seconds(190),
         load: Load::OneCore,
-        subjects: &["insights"],
+        subjects: &["insights", "findings"],
         needs: &[PYTHON, Need::Data(LABELLED_INCIDENTS)],
         ..USUAL
     },

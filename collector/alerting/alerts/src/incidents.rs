@@ -2,7 +2,7 @@
 
 use crate::limits::INCIDENTS_BYTES_MAX;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
-use insights::{FaultKind, Finding, TrackedIncident};
+use findings::{FaultKind, Finding, TrackedIncident};
 use model::{CollectorId, Environment, LabelSet};
 use rules::{Alert, AlertState};
 use service::ApiError;

@@ -10,7 +10,7 @@
 //! - no text, number or filter makes it panic; what it holds for a result is charged to the guard's memory.
 //!
 //! Not done here: the language (`search-lang`), the columns of a record (`record-store`), the operators of filters
-//! (`filter`), services and findings (`insights`), JSON (`api`).
+//! (`filter`), services and findings (`insights`, `findings`), JSON (`api`).
 //!
 //! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in
 //! `pipeline.rs`. LogQL starts at [`lines`].

@@ -8,6 +8,6 @@ use std::time::Duration;
 const COMPARED_MIN: Duration = Duration::from_secs(3_600);
 
 /// The start of the time that a range is compared with.
-pub(crate) fn compared_from(range: TimeRange) -> Timestamp {
+pub fn compared_from(range: TimeRange) -> Timestamp {
     range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN))
 }

@@ -125,7 +125,7 @@ impl Environments {
 }
 
 /// The conditions for an environment that is named by the current key, by the former one, and by either.
-pub(crate) fn queries_of(environment: &Environment) -> [String; 3] {
+pub fn queries_of(environment: &Environment) -> [String; 3] {
     if *environment.0 == *Environment::NONE {
         return [(); 3].map(|()| ENVIRONMENT_KEYS.map(|key| format!("NOT {key}:*")).join(" "));
     }
@@ -135,7 +135,7 @@ pub(crate) fn queries_of(environment: &Environment) -> [String; 3] {
 }
 
 /// The time within a range from which the environment of some snapshots has records, or shortly before it.
-pub(crate) fn known_from(snapshots: &[&Snapshot], range: TimeRange, guard: &QueryGuard) -> Timestamp {
+pub fn known_from(snapshots: &[&Snapshot], range: TimeRange, guard: &QueryGuard) -> Timestamp {
     let of_all = snapshots.iter().map(|snapshot| oldest(snapshot)).min().unwrap_or(Timestamp::MAX);
     let rest = TimeRange { start: of_all.max(range.start).min(range.end), ..range };
     let limited = snapshots.iter().filter(|snapshot| snapshot.environment().is_some());
@@ -144,12 +144,7 @@ pub(crate) fn known_from(snapshots: &[&Snapshot], range: TimeRange, guard: &Quer
 
 /// The time of the first match in a range, or shortly before it. That is the start of the range if there are matches in as long a
 /// time before it, or if the query fails.
-pub(crate) fn first_match(
-    snapshot: &Snapshot,
-    filter: &Filter,
-    range: TimeRange,
-    guard: &QueryGuard,
-) -> Option<Timestamp> {
+pub fn first_match(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Option<Timestamp> {
     let range = TimeRange { end: range.end.min(newest(snapshot)).max(range.start), ..range };
     let length = range.end.since(range.start);
     let step = Duration::from_secs(length.as_secs() / u64::from(STEPS) + 1);
@@ -168,11 +163,11 @@ pub(crate) fn first_match(
 }
 
 /// The time of the oldest record, or before it.
-pub(crate) fn oldest(snapshot: &Snapshot) -> Timestamp {
+pub fn oldest(snapshot: &Snapshot) -> Timestamp {
     snapshot.times().start
 }
 
 /// The time of the newest record, or after it.
-pub(crate) fn newest(snapshot: &Snapshot) -> Timestamp {
+pub fn newest(snapshot: &Snapshot) -> Timestamp {
     snapshot.times().end
 }

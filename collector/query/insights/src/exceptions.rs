@@ -11,7 +11,7 @@ mod reader;
 mod search;
 
 pub use frames::Frame;
-pub(crate) use reader::Noted;
+pub use reader::Noted;
 
 use crate::baseline::compared_from;
 use crate::query_text::of_service;
@@ -86,10 +86,10 @@ pub struct ExceptionGroup {
     /// The same for spans.
     pub spans_query: Option<String>,
     /// How unlikely its first occurrence is so late by chance, as a logarithm.
-    pub(crate) surprise: f64,
-    pub(crate) is_logged_error: bool,
+    pub surprise: f64,
+    pub is_logged_error: bool,
     /// The names of the failed spans that have it, if they were [`Noted`].
-    pub(crate) failed_operations: Vec<Box<str>>,
+    pub failed_operations: Vec<Box<str>>,
 }
 
 /// One occurrence.
@@ -119,7 +119,7 @@ pub fn exceptions(
 }
 
 /// Like [`exceptions`], reading from `start` on.
-pub(crate) fn exceptions_since(
+pub fn exceptions_since(
     snapshots: [&Snapshot; 2],
     request: &ExceptionsRequest,
     start: Timestamp,
@@ -252,6 +252,6 @@ impl ExceptionGroup {
 }
 
 /// A type without its module or package.
-pub(crate) fn short_type(kind: &str) -> &str {
+pub fn short_type(kind: &str) -> &str {
     kind.rsplit(['.', '\\']).next().unwrap_or(kind)
 }

@@ -4,7 +4,7 @@ use basics::Timestamp;
 use model::TimeRange;
 
 /// Most cells of the time that is looked at.
-pub(crate) const CELLS: usize = 120;
+pub const CELLS: usize = 120;
 const SECOND: i128 = 1_000_000_000;
 /// The allowed cell widths in seconds; longer times use whole days. Those below a minute are for data that is younger
 /// than two hours.
@@ -18,7 +18,7 @@ const WHOLE: i128 = 1_000;
 /// Cells begin at whole seconds, minutes, hours or days, wherever the examined time begins. So a cell has the same
 /// contents in every query, and findings are repeatable. Only the last cell grows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Grid {
+pub struct Grid {
     /// In nanoseconds, as the width and the end; a range may be longer than 64 bits of them.
     start: i128,
     width: i128,
@@ -27,12 +27,12 @@ pub(crate) struct Grid {
 
 impl Grid {
     /// The whole cells of a range, and the partial last one.
-    pub(crate) fn over(range: TimeRange) -> Grid {
+    pub fn over(range: TimeRange) -> Grid {
         Grid::of_least_width(range, 0)
     }
 
     /// Like [`Grid::over`], with cells that hold whole slots of summaries, so that few records need to be read.
-    pub(crate) fn over_summaries(range: TimeRange) -> Grid {
+    pub fn over_summaries(range: TimeRange) -> Grid {
         let is_long = i128::from(range.end.0) - i128::from(range.start.0) >= 10 * 60 * SECOND;
         Grid::of_least_width(range, if is_long { 60 * SECOND } else { 30 * SECOND })
     }
@@ -49,37 +49,45 @@ impl Grid {
     }
 
     /// The cell in which the examined time ends.
-    pub(crate) fn last_cell(&self) -> usize {
+    #[inline]
+    pub fn last_cell(&self) -> usize {
         usize::try_from((self.end - 1 - self.start).div_euclid(self.width)).unwrap_or(0).min(CELLS - 1)
     }
 
     /// The end of the examined time.
-    pub(crate) fn end(&self) -> Timestamp {
+    #[inline]
+    pub fn end(&self) -> Timestamp {
         i64::try_from(self.end).map_or(Timestamp::MAX, Timestamp)
     }
 
     /// The width of a cell in nanoseconds.
-    pub(crate) fn width(&self) -> i64 {
+    #[inline]
+    pub fn width(&self) -> i64 {
         i64::try_from(self.width).unwrap_or(i64::MAX)
     }
 
-    pub(crate) fn cell_of(&self, time: i64) -> Option<usize> {
+    /// The cell that contains a time, unless the time is outside the grid.
+    #[inline]
+    pub fn cell_of(&self, time: i64) -> Option<usize> {
         let cell = usize::try_from((i128::from(time) - self.start).div_euclid(self.width)).ok()?;
         // That moment belongs to the last cell.
         (cell <= CELLS).then_some(cell.min(CELLS - 1))
     }
 
     /// The cells, for a database that counts.
-    pub(crate) fn slots(&self) -> record_store::TimeSlots {
+    pub fn slots(&self) -> record_store::TimeSlots {
         record_store::TimeSlots::Even { origin: self.time_of(0).0, width: self.width() }
     }
 
-    pub(crate) fn time_of(&self, cell: usize) -> Timestamp {
+    /// The start of a cell.
+    #[inline]
+    pub fn time_of(&self, cell: usize) -> Timestamp {
         i64::try_from(self.start + cell as i128 * self.width).map_or(Timestamp::MAX, Timestamp)
     }
 
     /// The time that a cell covers, as a fraction of a whole cell.
-    pub(crate) fn weight_of(&self, cell: usize) -> u64 {
+    #[inline]
+    pub fn weight_of(&self, cell: usize) -> u64 {
         let passed = (self.end - self.start - cell as i128 * self.width).clamp(0, self.width);
         u64::try_from((passed * WHOLE / self.width).max(1)).unwrap_or(1)
     }

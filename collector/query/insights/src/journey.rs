@@ -416,7 +416,7 @@ fn waited_in(record: &Record) -> Option<&str> {
 }
 
 /// How much time some stretches cover that `without` does not.
-pub(crate) fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
+pub fn covered(mut stretches: Vec<(i64, i64)>, without: &[(i64, i64)]) -> i64 {
     let total = |stretches: &mut Vec<(i64, i64)>| {
         stretches.sort_unstable();
         let (mut sum, mut reached) = (0i64, i64::MIN);

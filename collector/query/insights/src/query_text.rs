@@ -7,28 +7,28 @@ use text_index::PLACEHOLDER;
 const FIXED_CHARACTERS_MAX: usize = 160;
 
 /// The records of a service.
-pub(crate) fn of_service(service: &str) -> String {
+pub fn of_service(service: &str) -> String {
     let named = equals("service", service);
     if service == UNNAMED_SERVICE { format!("(NOT service:* OR {named})") } else { named }
 }
 
 /// Whether [`of_service`] selects this service.
-pub(crate) fn is_meant(id: &model::ServiceId, service: &str) -> bool {
+pub fn is_meant(id: &model::ServiceId, service: &str) -> bool {
     *id.name == *service || id.qualified_names().iter().any(|name| name == service)
 }
 
 /// `field=value`.
-pub(crate) fn equals(field: &str, value: &str) -> String {
+pub fn equals(field: &str, value: &str) -> String {
     format!("{field}={}", word(value))
 }
 
 /// `field:"text"`, which matches a part of the value.
-pub(crate) fn phrase(field: &str, text: &str) -> String {
+pub fn phrase(field: &str, text: &str) -> String {
     format!("{field}:{}", quoted(text))
 }
 
 /// `field=value`, or `field in (…)` for several.
-pub(crate) fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
+pub fn one_of<'a>(field: &str, values: impl ExactSizeIterator<Item = &'a str>) -> String {
     let only = values.len() == 1;
     let values: Vec<String> = values.map(word).collect();
     if only { format!("{field}={}", values.concat()) } else { format!("{field} in ({})", values.join(", ")) }
@@ -57,18 +57,18 @@ pub(crate) fn push_literally(regex: &mut String, text: &str) {
 }
 
 /// The messages of a shape: the text between its variables, piece by piece.
-pub(crate) fn of_shape(shape: &str) -> String {
+pub fn of_shape(shape: &str) -> String {
     of_texts("body", &texts_of(shape))
 }
 
 /// The records whose field has all these texts.
-pub(crate) fn of_texts(field: &str, texts: &[String]) -> String {
+pub fn of_texts(field: &str, texts: &[String]) -> String {
     let phrases: Vec<String> = texts.iter().map(|text| phrase(field, text)).collect();
     if phrases.is_empty() { format!("{field}:*") } else { phrases.join(" ") }
 }
 
 /// The texts between the variables of a shape that a query names.
-pub(crate) fn texts_of(shape: &str) -> Vec<String> {
+pub fn texts_of(shape: &str) -> Vec<String> {
     let mut left = FIXED_CHARACTERS_MAX;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.

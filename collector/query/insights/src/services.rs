@@ -10,9 +10,10 @@ mod graph;
 mod peers;
 mod series;
 
-pub(crate) use graph::{Answering, target_of};
+pub use graph::{Answering, target_of};
 pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
-pub(crate) use peers::{peer_of, peer_of_class, proxy_facts_of};
+pub use peers::peer_of_class;
+pub(crate) use peers::{peer_of, proxy_facts_of};
 pub use series::{SeriesResult, SeriesShape, ServiceBucket, service_series};
 
 use crate::traffic::{Selection, Senders, Wanted, count};
@@ -203,25 +204,27 @@ pub fn operations(
 
 /// Requests, counted.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Requests {
+pub struct Requests {
     errors: AdjustedCount,
     durations: WeightedDurations,
 }
 
 impl Requests {
     /// Counts a request. Returns the additional bytes that it needs.
-    pub(crate) fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
+    #[inline]
+    pub fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
         self.add_weighted(nanos, Weight::ONE, is_error)
     }
 
     /// Like [`Requests::add`], for a sampled request.
+    #[inline]
     pub(crate) fn add_weighted(&mut self, nanos: i64, weight: Weight, is_error: bool) -> u64 {
         self.errors += weight.times(is_error.into());
         self.durations.of_weight(weight).add(nanos)
     }
 
     /// Counts requests that all failed, or all did not.
-    pub(crate) fn absorb(&mut self, durations: &Durations, are_errors: bool) {
+    pub fn absorb(&mut self, durations: &Durations, are_errors: bool) {
         self.absorb_weighted(durations, Weight::ONE, are_errors);
     }
 
@@ -232,12 +235,12 @@ impl Requests {
     }
 
     /// Adds the counts of another worker.
-    pub(crate) fn and(&mut self, other: &Requests) {
+    pub fn and(&mut self, other: &Requests) {
         self.errors += other.errors;
         self.durations.absorb(&other.durations);
     }
 
-    pub(crate) fn figures(&self) -> Figures {
+    pub fn figures(&self) -> Figures {
         let [p50_nanos, p95_nanos, p99_nanos] = self.durations.percentiles([50, 95, 99]);
         Figures {
             requests: self.durations.count().rounded(),

@@ -8,7 +8,7 @@
 
 mod operations;
 
-pub(crate) use operations::OperationTables;
+pub use operations::OperationTables;
 
 use basics::Reservation;
 use executor::scanning::{
@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// What is counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted<'a> {
+pub enum Wanted<'a> {
     /// The totals of each service.
     Requests,
     /// These, and the links between spans.
@@ -38,30 +38,30 @@ pub(crate) enum Wanted<'a> {
 
 /// Which spans are counted.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Selection<'a> {
-    pub(crate) snapshot: &'a Snapshot,
-    pub(crate) filter: &'a Filter,
-    pub(crate) range: TimeRange,
+pub struct Selection<'a> {
+    pub snapshot: &'a Snapshot,
+    pub filter: &'a Filter,
+    pub range: TimeRange,
 }
 
 /// The counts, and what it took to get them.
 #[derive(Debug)]
-pub(crate) struct Traffic {
-    pub(crate) counts: Counts,
-    pub(crate) scanned: u64,
-    pub(crate) cut_short: Option<CutShort>,
-    pub(crate) work: Work,
+pub struct Traffic {
+    pub counts: Counts,
+    pub scanned: u64,
+    pub cut_short: Option<CutShort>,
+    pub work: Work,
     /// Holds the memory of the counts.
     memory: Reservation,
 }
 
 /// Counts by class. Those that were not wanted are empty.
 #[derive(Debug)]
-pub(crate) struct Counts {
+pub struct Counts {
     classifier: Classifier,
-    pub(crate) totals: Totals,
-    pub(crate) courses: Courses,
-    pub(crate) calls: Calls,
+    pub totals: Totals,
+    pub courses: Courses,
+    pub calls: Calls,
 }
 
 /// The numbers of shares to try. More are used when the spans of one do not fit into memory.
@@ -72,7 +72,7 @@ const COUNTED_GROUP_BYTES: u64 = 40;
 const UNUSABLE_SUMMARY: Stop = Stop::CutShort(CutShort::Damaged);
 
 /// Counts spans. Summaries are used when the selection has no filter.
-pub(crate) fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
+pub fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
     let mut counter = Counter { selection, wanted, guard, uses_summaries: *selection.filter == Filter::All };
     let mut shares = SHARES.into_iter().take(if wanted == Wanted::Calls { SHARES.len() } else { 1 }).peekable();
     let mut work = Work::default();
@@ -259,7 +259,7 @@ impl Traffic {
     }
 
     /// The names of the services. Without a filter the counts have exactly those of the range.
-    pub(crate) fn names(&self, selection: Selection<'_>, guard: &QueryGuard) -> ServiceNames {
+    pub fn names(&self, selection: Selection<'_>, guard: &QueryGuard) -> ServiceNames {
         if *selection.filter != Filter::All {
             return Senders::of(selection.snapshot, selection.range, guard).names;
         }
@@ -269,7 +269,7 @@ impl Traffic {
     }
 
     /// Gives up the counts, and keeps their memory for what is made of them.
-    pub(crate) fn into_memory(self) -> Reservation {
+    pub fn into_memory(self) -> Reservation {
         self.memory
     }
 }
@@ -303,7 +303,7 @@ impl Counts {
     }
 
     /// The classes that the counts refer to.
-    pub(crate) fn classes(&self) -> &Classes {
+    pub fn classes(&self) -> &Classes {
         &self.classifier.classes
     }
 
@@ -402,14 +402,14 @@ impl Accumulator for Reader<'_> {
 
 /// The senders of the batches and parts that have records in a range, whatever a filter selects of them.
 #[derive(Debug, Default)]
-pub(crate) struct Senders {
-    pub(crate) names: ServiceNames,
+pub struct Senders {
+    pub names: ServiceNames,
     pub(crate) has_proxies: bool,
-    pub(crate) ids: HashSet<model::ServiceId>,
+    pub ids: HashSet<model::ServiceId>,
 }
 
 impl Senders {
-    pub(crate) fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
+    pub fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
         let mut senders = Senders::default();
         for_each_stream(snapshot, range, guard, &mut |stream| {
             senders.has_proxies |= stream.proxy().is_some();

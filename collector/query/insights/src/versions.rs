@@ -17,23 +17,23 @@ use std::sync::Arc;
 pub const VERSION_FIELD: &str = "service.version";
 
 /// Services and their versions, each with the time of its first record.
-pub(crate) type FirstTimes = HashMap<(ServiceId, Option<Box<str>>), i64>;
+pub type FirstTimes = HashMap<(ServiceId, Option<Box<str>>), i64>;
 
 /// What [`scan_versions`] returns besides the versions.
 #[derive(Debug)]
-pub(crate) struct VersionScan {
+pub struct VersionScan {
     /// The cells that have records.
-    pub(crate) heard: [bool; CELLS],
+    pub heard: [bool; CELLS],
     /// How many records were scanned.
-    pub(crate) scanned: u64,
+    pub scanned: u64,
     /// Why some were not.
-    pub(crate) cut_short: Option<CutShort>,
+    pub cut_short: Option<CutShort>,
     /// What it took.
-    pub(crate) work: Work,
+    pub work: Work,
 }
 
 /// Adds the services and versions that have records in `window` to `senders`.
-pub(crate) fn scan_versions(
+pub fn scan_versions(
     snapshot: &Snapshot,
     grid: Grid,
     window: TimeRange,
@@ -97,7 +97,7 @@ fn version_of(stream: &Stream) -> Option<Box<str>> {
 }
 
 /// Lowers `first` to `time`, if that is earlier.
-pub(crate) fn keep_earlier(first: &mut i64, time: i64) {
+pub fn keep_earlier(first: &mut i64, time: i64) {
     *first = time.min(*first);
 }
 

@@ -19,8 +19,8 @@ use api_types::services::NodeKindName;
 use axum::Json;
 use axum::extract::FromRef;
 use axum::extract::{Request, State};
+use findings::{FindingsRequest, FindingsSources, SharedValue, TrackedIncident};
 use incident::IncidentFile;
-use insights::{FindingsRequest, FindingsSources, SharedValue, TrackedIncident};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -131,7 +131,7 @@ pub(crate) fn answer(
     let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
     let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
     let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::of(&logs, &spans) };
-    let answer = insights::findings(sources, &request, ctx.guard)?;
+    let answer = findings::findings(sources, &request, ctx.guard)?;
     ctx.json(&Findings {
         range: range_of(range),
         compared_with: range_of(TimeRange { start: answer.compared_from, end: range.start }),
@@ -144,7 +144,7 @@ pub(crate) fn answer(
     })
 }
 
-fn incident(incident: &insights::Incident, tracked: &[TrackedIncident]) -> Incident {
+fn incident(incident: &findings::Incident, tracked: &[TrackedIncident]) -> Incident {
     Incident {
         id: incident.id.clone(),
         service: incident.service.to_string(),
@@ -160,7 +160,7 @@ fn incident(incident: &insights::Incident, tracked: &[TrackedIncident]) -> Incid
     }
 }
 
-fn fault(fault: &insights::Fault) -> Fault {
+fn fault(fault: &findings::Fault) -> Fault {
     Fault {
         id: fault.id.clone(),
         incident: fault.incident.clone(),
@@ -206,7 +206,7 @@ fn fault(fault: &insights::Fault) -> Fault {
     }
 }
 
-fn figures(of: &insights::FaultFigures) -> FaultFigures {
+fn figures(of: &findings::FaultFigures) -> FaultFigures {
     FaultFigures {
         spans: of.figures.requests,
         affected: of.affected,
@@ -217,7 +217,7 @@ fn figures(of: &insights::FaultFigures) -> FaultFigures {
     }
 }
 
-fn pattern(pattern: &insights::NewPattern) -> NewPattern<AnyRecord<'_>> {
+fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_>> {
     NewPattern {
         id: pattern.id.clone(),
         incident: pattern.incident.clone(),
@@ -245,7 +245,7 @@ fn shared(shared: &SharedValue) -> SharedAttribute {
     }
 }
 
-fn release(release: &insights::Release) -> Release {
+fn release(release: &findings::Release) -> Release {
     Release {
         service: release.service.to_string(),
         version: release.version.to_string(),

@@ -12,10 +12,11 @@ use api_core::state::Routes;
 use api_core::time_param;
 use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
-use insights::{
-    ChangeKind, Doubt, Effect, Environments, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict,
-};
+use gate::{ChangeKind, Doubt, Effect, GateRequest, GateResult, Sources, Verdict};
+use insights::Environments;
+use insights::versions::VERSION_FIELD;
 use model::{Environment, Present, Signal, TimeRange};
+use names::NAME_BYTES_MAX;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -96,7 +97,7 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
     let start = request.since.unwrap_or(request.at).saturating_sub(ENVIRONMENTS_LOOKBACK);
     let recent = TimeRange { start, end: request.at };
     require_one_environment(sources, &request.service, recent)?;
-    let mut response = insights::gate(sources, &request)?;
+    let mut response = gate::gate(sources, &request)?;
     let sides = response.compared.iter().flat_map(|compared| &compared.sides);
     let start = sides.map(|(side, _)| side.range.start).fold(start, Timestamp::min);
     let sides = response.compared.iter_mut().flat_map(|compared| &mut compared.sides).map(|(side, _)| &mut side.query);
@@ -213,7 +214,7 @@ fn answer(ctx: &QueryContext<'_>, judged: &Judged) -> Result<BufferedResponse, A
     })
 }
 
-fn side_of(side: &insights::Side, observations: u64) -> Side {
+fn side_of(side: &gate::Side, observations: u64) -> Side {
     Side {
         version: side.version.as_deref().map(str::to_owned),
         range: range_of(side.range),
@@ -222,7 +223,7 @@ fn side_of(side: &insights::Side, observations: u64) -> Side {
     }
 }
 
-fn changes_of(changes: &[insights::Change]) -> Vec<Change> {
+fn changes_of(changes: &[gate::Change]) -> Vec<Change> {
     let shown = changes.iter().take(GATE_CHANGES_MAX).map(|change| Change {
         kind: match change.kind {
             ChangeKind::Failures => "failures",

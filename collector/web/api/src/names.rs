@@ -26,10 +26,8 @@ use axum::extract::State;
 use axum::http::Extensions;
 use basics::{ErrorClass, TenantName};
 use executor::{CutShort, QueryGuard};
-use insights::{
-    FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesRequest, NamesResult, TenantNames,
-};
 use model::{Telemetry, TimeRange};
+use names::{FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesRequest, NamesResult, TenantNames};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;

@@ -11,7 +11,7 @@ use crate::incidents::{StoredIncident, alert_of, labels_of};
 use crate::notifier::AlertBatch;
 use basics::{TenantId, TenantName, Timestamp, error_chain};
 use executor::QueryGuard;
-use insights::{FindingsRequest, FindingsSources, Severity, TrackedIncident, Watch, Watcher};
+use findings::{FindingsRequest, FindingsSources, Severity, TrackedIncident, Watch, Watcher};
 use model::TimeRange;
 use service::{StopFlag, timers};
 use std::collections::BTreeMap;
@@ -144,7 +144,7 @@ impl IncidentWatcher {
             limit: LOOK_FINDINGS,
         };
         let guard = QueryGuard::new(clock.clone(), clock.monotonic() + LOOK_TIMEOUT, stop.flag(), memory.clone());
-        let result = match insights::findings(sources, &request, &guard) {
+        let result = match findings::findings(sources, &request, &guard) {
             Ok(result) => result,
             Err(error) => {
                 return tracing::debug!(tenant = %name, error = error_chain(&error), "a look for findings has ended early");

@@ -112,7 +112,7 @@ type Alike<'a> = HashMap<(u32, [&'a str; 3]), Vec<(i64, usize)>, TextHash>;
 
 /// What is noted about each group besides its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Noted {
+pub enum Noted {
     Nothing,
     /// The names of its failed spans, which takes a fifth longer.
     FailedOperations,

@@ -154,11 +154,11 @@ type NodeKey = (NodeKind, Box<str>);
 
 /// The service that answers at each address; `None` where several do, as behind a gateway.
 #[derive(Debug, Default)]
-pub(crate) struct Answering(BTreeMap<Box<str>, Option<Box<str>>>);
+pub struct Answering(BTreeMap<Box<str>, Option<Box<str>>>);
 
 impl Answering {
     /// Learns from the calls that were answered.
-    pub(crate) fn with(mut self, counts: &Counts, names: &ServiceNames) -> Answering {
+    pub fn with(mut self, counts: &Counts, names: &ServiceNames) -> Answering {
         for (link, _) in counts.calls.links().filter(|(link, _)| link.relation == Relation::Call) {
             let (call, result) = (&counts.classes()[link.parent], &counts.classes()[link.child]);
             if let Some((NodeKind::External, address)) = target_of(names, call).filter(|_| call.kind.is_call()) {
@@ -170,7 +170,7 @@ impl Answering {
     }
 
     /// Like [`target_of`], with the services that were learned.
-    pub(crate) fn target_of(&self, names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+    pub fn target_of(&self, names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
         let (kind, name) = target_of(names, call)?;
         let service = self
             .0
@@ -418,7 +418,7 @@ impl<'a> Graph<'a> {
 }
 
 /// The node that a call names as its target, unless that is the caller itself.
-pub(crate) fn target_of(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+pub fn target_of(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
     let (kind, name) = match (call.proxy, &call.peer) {
         (Some(ProxyRole::Inbound), _) | (None, None) => return None,
         (Some(ProxyRole::Outbound | ProxyRole::Gateway), peer) => {

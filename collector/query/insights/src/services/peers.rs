@@ -20,7 +20,7 @@ pub(crate) fn peer_of(record: &Record) -> Option<Peer> {
 }
 
 /// What the spans of a class call, or the queue that they read, with the attributes that name it.
-pub(crate) fn peer_of_class(class: &SpanClass) -> Option<(Peer, NamedBy)> {
+pub fn peer_of_class(class: &SpanClass) -> Option<(Peer, NamedBy)> {
     let named = || {
         let found = PEER_KEYS.map(|key| class.attribute(key).map(Box::from));
         let mut rest = found.clone();

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// A filter, and its verdict on each class so far.
 #[derive(Debug)]
-pub(crate) struct OperationTables {
+pub struct OperationTables {
     filter: Filter,
     environment: Option<Environment>,
     verdicts: Vec<bool>,
@@ -20,18 +20,18 @@ pub(crate) struct OperationTables {
 
 impl OperationTables {
     /// The filter selects spans of one service in a snapshot.
-    pub(crate) fn new(filter: Filter, snapshot: &Snapshot) -> OperationTables {
+    pub fn new(filter: Filter, snapshot: &Snapshot) -> OperationTables {
         OperationTables { filter, environment: snapshot.environment().cloned(), verdicts: Vec::new() }
     }
 
     /// Whether summaries can answer the filter at all.
-    pub(crate) fn can_answer(&self) -> bool {
+    pub fn can_answer(&self) -> bool {
         is_about_classes(&self.filter)
     }
 
     /// The totals of the matching classes of a piece; `None` when its spans must be read instead. `service` is the label
     /// that the filter asks for, and `classes` is the same in every call.
-    pub(crate) fn read(
+    pub fn read(
         &mut self,
         piece: &SummarizedPiece,
         service: &str,

@@ -1,10 +1,10 @@
 use super::{fault, pattern, release};
 use crate::routes::tests::check_schema;
 use basics::Timestamp;
-use insights::{
-    Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Figures, NewPattern, NodeKind, Only, Release,
-    SharedValue,
+use findings::{
+    Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, NewPattern, Only, Release, SharedValue,
 };
+use insights::{Figures, NodeKind};
 use serde_json::json;
 
 #[test]

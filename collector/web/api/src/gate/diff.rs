@@ -12,7 +12,7 @@ use api_core::state::{QueryState, Routes};
 use api_types::gate::{Counted, Diff, DiffSides, SideFigures, SideResponse, SideStep};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
-use insights::{Count, Histogram, Profile, Side, Step, StepRole, StepTally};
+use gate::{Count, Histogram, Profile, Side, Step, StepRole, StepTally};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -63,7 +63,7 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
     let mut side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
     ctx.is_about(range);
     let (profile, effort) = with_sources(ctx, |sources| {
-        insights::profile(sources, &side).inspect(|_| add_environment(sources, range, [&mut side.query]))
+        gate::profile(sources, &side).inspect(|_| add_environment(sources, range, [&mut side.query]))
     })?;
     let observations = profile.observations();
     let counted = |count: Count| (count.seen, count.weight);
@@ -88,7 +88,7 @@ fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse,
 
 fn compare(ctx: &QueryContext<'_>, body: &[u8]) -> Result<BufferedResponse, ApiError> {
     let DiffSides { new, old } = serde_json::from_slice(body).map_err(|error| invalid(&error.to_string()))?;
-    let changes = insights::diff(&profile_of(&new)?, &profile_of(&old)?, [&new.q, &old.q]);
+    let changes = gate::diff(&profile_of(&new)?, &profile_of(&old)?, [&new.q, &old.q]);
     ctx.json(&Diff { changes: changes_of(&changes), has_more: changes.len() > GATE_CHANGES_MAX })
 }
 
@@ -98,7 +98,7 @@ fn invalid(why: &str) -> ApiError {
 
 fn profile_of(figures: &SideFigures) -> Result<Profile, ApiError> {
     // The query is repeated in every change.
-    if figures.steps.len() > DIFF_STEPS_MAX || figures.q.len() > 8 * insights::NAME_BYTES_MAX {
+    if figures.steps.len() > DIFF_STEPS_MAX || figures.q.len() > 8 * names::NAME_BYTES_MAX {
         return Err(invalid(&format!("a side can have at most {DIFF_STEPS_MAX} steps, and a short query")));
     }
     let count = |(seen, weight): Counted| Count { seen, weight: weight.max(0.0) };

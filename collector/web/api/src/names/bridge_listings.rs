@@ -11,7 +11,7 @@ use crate::bridges::Bridges;
 use axum::http::{Extensions, Request};
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use insights::{NameKind, TenantNames};
+use names::{NameKind, TenantNames};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use service::{Body, Caller, ShownCredential, Shutdown, Tasks};

@@ -2,8 +2,8 @@
 
 use super::bridge_listings::{Background, BridgeListings};
 use basics::{MemoryBudget, TenantName};
-use insights::TenantNames;
 use lru::LruCache;
+use names::TenantNames;
 use parking_lot::Mutex;
 use scheduler::Shares;
 use service::{Shutdown, Tasks};

@@ -1,7 +1,8 @@
 //! The query that shows the data of a name.
 
-use insights::{Name, NameKind, of_service};
+use insights::of_service;
 use model::{Field, Filter, RecordField, Signal, Telemetry};
+use names::{Name, NameKind};
 
 /// Words of PromQL, which must be quoted to be names.
 const KEYWORDS: &str = "and or unless atan2 by without on ignoring group_left group_right bool offset start end inf nan sum avg \

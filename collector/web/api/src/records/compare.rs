@@ -16,7 +16,7 @@ use api_types::compare::{
     SlowSpans, SpanDurations, StepComparison, TraceComparison, TraceTotals,
 };
 use basics::Timestamp;
-use insights::{
+use gate::{
     CompareRequest, CompareResult, ComparedTraces, DurationsRequest, DurationsResult, Explanation, RecordSet, Relation,
     Sides, SlowOperation, duration_bound, of_operation,
 };
@@ -88,13 +88,12 @@ fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResp
     let limit = number("limit", params.limit.as_deref(), 1..=DIFFERENCES_MAX, DIFFERENCES_DEFAULT)?;
     let (snapshot, guard) = (ctx.snapshot(), ctx.guard);
     let compare = |filter, selected| {
-        insights::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
+        gate::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
     };
     let (response, slow) = match selection(ctx, &params, present)? {
         Some(selected) => (compare(filter, selected)?, DurationsResult::default()),
         None => {
-            let slow =
-                insights::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
+            let slow = gate::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
             let mut response = match slow.found.first() {
                 Some(first) => {
                     compare(Filter::And(vec![filter, of_operation(&first.service, Some(&first.name))]), slow_in(first))?
@@ -200,7 +199,7 @@ fn nanos(Sides { selected, others }: Sides<Option<i64>>) -> SideDurations {
     SideDurations { selected, others }
 }
 
-fn conditions(all: &[insights::Difference], limit: usize) -> Vec<FieldCondition> {
+fn conditions(all: &[gate::Difference], limit: usize) -> Vec<FieldCondition> {
     let shown = all.iter().take(limit).map(|one| FieldCondition {
         field: one.field.to_string(),
         relation: match one.relation {
@@ -258,7 +257,7 @@ fn durations(ctx: &QueryContext<'_>, params: DurationsParams) -> Result<Buffered
         Some(text) => parse_interval(text, range, present.now, DURATION_BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), DURATION_BUCKETS_DEFAULT),
     };
-    let response = insights::durations(&ctx.snapshot(), &DurationsRequest { filter, range }, interval, ctx.guard)?;
+    let response = gate::durations(&ctx.snapshot(), &DurationsRequest { filter, range }, interval, ctx.guard)?;
     let used = || response.found.values().flat_map(|counts| (0..counts.len()).filter(|class| counts[*class] > 0));
     let classes = used().min().zip(used().max()).map_or(0..0, |(first, last)| first..last + 1);
     let bounds = (classes.start..=classes.end).map(|class| duration_bound(class).unwrap_or(i64::MAX));

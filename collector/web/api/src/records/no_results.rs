@@ -7,8 +7,8 @@ use api_core::query::QueryContext;
 use api_types::completeness::CutShortReason;
 use api_types::no_results::{CountedQuery, NearMatch, Nothing, UnknownField};
 use executor::{Cell, PipelineRequest, PipelineResult, PipelineRows, QueryError, QueryGuard, SearchRequest};
-use insights::{CountedFilter, Near, NoResultsReport, NoResultsRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
+use names::{CountedFilter, Near, NoResultsReport, NoResultsRequest};
 use record_store::Snapshot;
 use service::ApiError;
 use service::json::Time;
@@ -21,7 +21,7 @@ pub(crate) fn diagnose(
     ctx: &QueryContext<'_>,
 ) -> Result<Nothing, ApiError> {
     let guard = ctx.guard;
-    let response = insights::nothing(snapshot, &NoResultsRequest { filter: filter.clone(), range }, guard)?;
+    let response = names::nothing(snapshot, &NoResultsRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
     for unmet in response.conditions.iter().filter(|condition| condition.records == 0) {
         named_fields::of_filter(&unmet.filter, &mut fields);
@@ -83,7 +83,7 @@ fn unknown_fields(
         return Ok(Vec::new());
     }
     let conditions = fields.iter().cloned().map(Filter::Exists).collect();
-    let response = insights::nothing(snapshot, &NoResultsRequest { filter: Filter::And(conditions), range }, guard)?;
+    let response = names::nothing(snapshot, &NoResultsRequest { filter: Filter::And(conditions), range }, guard)?;
     let counted = fields.iter().zip(&response.conditions).enumerate();
     let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
         let near = response.near.iter().filter(|near| near.condition == place);

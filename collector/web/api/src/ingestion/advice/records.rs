@@ -6,8 +6,8 @@ use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
 use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
 use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
-use insights::field_of;
 use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
+use names::field_of;
 use service::ApiError;
 use std::collections::BTreeMap;
 

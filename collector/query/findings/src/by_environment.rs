@@ -1,0 +1,198 @@
+//! Looks for findings in each environment separately, when a service runs in several.
+//!
+//! Always true:
+//! - the records of one environment never change a finding of another, except that a service which begins to state its
+//!   environment is no longer reported as silent in `none`;
+//! - the queries of a finding select its environment, so its numbers equal those of a search of all records;
+//! - series without an environment count for the primary one.
+//!
+//! Start at [`findings`].
+
+use crate::{Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, look};
+use basics::Timestamp;
+use executor::{QueryError, QueryGuard};
+use insights::query_text::of_service;
+use insights::{Environments, compared_from, first_match, queries_of};
+use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};
+use record_store::Snapshot;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Precedes the environment in the id of a finding.
+const ID_MARK: &str = ":in:";
+/// Old and new instances of a service may run side by side for this long.
+const ROLLOUT: Duration = Duration::from_secs(10 * 60);
+
+/// Finds what is wrong. If the snapshots are limited to an environment, so is the result.
+///
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn findings(
+    sources: FindingsSources<'_>,
+    request: &FindingsRequest,
+    guard: &QueryGuard,
+) -> Result<FindingsResult, QueryError> {
+    let window = TimeRange { start: compared_from(request.range), end: request.range.end };
+    let known = Environments::of([sources.logs, sources.spans], window, guard);
+    let open = sources.tracked.iter().filter(|incident| incident.closed.is_none());
+    let watched: BTreeSet<&Environment> = open.filter_map(|incident| incident.environment.as_ref()).collect();
+    // Environments are separated only if some service runs in several. Otherwise a gateway without the attribute would
+    // be cut off from the services behind it (decision 0053). An open incident of one environment keeps them separated
+    // until it closes.
+    let is_split = known.are_mixed() || !watched.is_empty();
+    let mut wanted: Vec<&Environment> = match sources.spans.environment() {
+        Some(environment) => vec![environment],
+        None if is_split => Vec::from_iter(known.0.keys().chain(watched).collect::<BTreeSet<_>>()),
+        None => return look(sources, request, guard),
+    };
+    // All environments share one deadline, so the primary one and production come first. Staging then cannot use up
+    // their time.
+    wanted.sort_by_key(|&one| (Some(one) != known.primary(), !Environment::is_production(&one.0)));
+    let mut all = FindingsResult { compared_from: window.start, ..FindingsResult::default() };
+    for environment in wanted {
+        let is_primary = known.primary().is_none_or(|primary| primary == environment);
+        let is_own = |incident: &&TrackedIncident| match &incident.environment {
+            Some(own) => own == environment,
+            // This incident was opened before the environments were separated. It follows its service, or else goes to
+            // the primary environment.
+            None => match known.of_service(&incident.service).collect::<Vec<_>>()[..] {
+                [only] => only == environment,
+                _ => is_primary,
+            },
+        };
+        let mut tracked: Vec<TrackedIncident> = sources.tracked.iter().filter(is_own).cloned().collect();
+        tracked.iter_mut().flat_map(|incident| &mut incident.findings).for_each(remove_marks);
+        let [logs, spans] = [sources.logs, sources.spans].map(|snapshot| snapshot.in_environment(Some(environment)));
+        let metrics = sources.metrics.map(|source| SeriesOfEnvironment {
+            source,
+            environment: Some(environment),
+            has_unlabelled: is_primary,
+        });
+        let metrics = metrics.as_ref().map(|metrics| metrics as &dyn SeriesSource);
+        let own = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, watch: sources.watch };
+        let mut result = look(own, request, guard)?;
+        if *environment.0 == *Environment::NONE {
+            result.end_silences(&tracked, window.end, |fault| has_moved(fault, sources, &known, window, guard));
+        }
+        result.finished.extend(result.is_usable().then(|| environment.clone()));
+        if is_split {
+            result.mark(environment, &known.query_of(environment), &tracked);
+        }
+        all.absorb(result, is_primary);
+    }
+    Ok(all)
+}
+
+/// Whether a service without an environment has gone on in production, or in one where it began as it stopped here.
+fn has_moved(
+    fault: &Fault,
+    sources: FindingsSources<'_>,
+    known: &Environments,
+    window: TimeRange,
+    guard: &QueryGuard,
+) -> bool {
+    let first_in = |environment: &Environment| {
+        let of_signal = |snapshot: &Snapshot| {
+            let present = Present { signal: snapshot.signal(), ..Present::from(window.end) };
+            let filter = search_lang::parse(&of_service(&fault.service), present).ok()?;
+            first_match(&snapshot.in_environment(Some(environment)), &filter, window, guard)
+        };
+        [sources.logs, sources.spans].into_iter().filter_map(of_signal).min()
+    };
+    let others = known.of_service(&fault.service).filter(|other| *other.0 != *Environment::NONE);
+    others.filter_map(|other| Some((other, first_in(other)?))).any(|(other, there)| {
+        let is_successor = |here: Timestamp| here < there && fault.since <= there.saturating_add(ROLLOUT);
+        Some(other) == known.primary() || first_in(&Environment(Environment::NONE.into())).is_some_and(is_successor)
+    })
+}
+
+impl FindingsResult {
+    /// A service that begins to state its environment has not stopped, although its records without one have. An incident that is
+    /// already tracked ends at `now`, and others are dropped.
+    fn end_silences(&mut self, tracked: &[TrackedIncident], now: Timestamp, has_moved: impl Fn(&Fault) -> bool) {
+        let is_stop =
+            |fault: &&Fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Traffic) && has_moved(fault);
+        let ids: Vec<String> = self.faults.iter().filter(is_stop).map(|fault| fault.incident.clone()).collect();
+        let is_kept = |id: &String, until: &mut Option<Timestamp>| {
+            if ids.contains(id) {
+                until.get_or_insert(now);
+            }
+            !ids.contains(id) || tracked.iter().any(|known| known.id == *id)
+        };
+        self.incidents.retain_mut(|incident| is_kept(&incident.id, &mut incident.until));
+        self.faults.retain_mut(|fault| is_kept(&fault.incident, &mut fault.until));
+        self.patterns.retain_mut(|pattern| is_kept(&pattern.incident, &mut pattern.until));
+    }
+
+    /// Adds the environment to the ids and the queries. Tracked incidents keep their ids.
+    fn mark(&mut self, environment: &Environment, condition: &str, tracked: &[TrackedIncident]) {
+        let mark = |id: &mut String| id.push_str(&format!("{ID_MARK}{}", environment.0));
+        let mark_incident = |id: &mut String| {
+            if tracked.iter().all(|known| known.id != *id) {
+                id.push_str(&format!("-{}", environment.0));
+            }
+        };
+        let limit = |query: &mut String| {
+            if !query.is_empty() {
+                query.push_str(&format!(" {condition}"));
+            }
+        };
+        for incident in &mut self.incidents {
+            mark_incident(&mut incident.id);
+            mark(&mut incident.finding);
+            incident.environment = Some(environment.clone());
+        }
+        for fault in &mut self.faults {
+            mark_incident(&mut fault.incident);
+            mark(&mut fault.id);
+            fault.record_queries().for_each(limit);
+        }
+        for pattern in &mut self.patterns {
+            mark_incident(&mut pattern.incident);
+            mark(&mut pattern.id);
+            limit(&mut pattern.query);
+        }
+        self.releases.iter_mut().for_each(|release| limit(&mut release.query));
+    }
+
+    /// The findings of the primary environment come first, and ongoing incidents before ended ones.
+    fn absorb(&mut self, mut other: FindingsResult, is_primary: bool) {
+        if is_primary {
+            std::mem::swap(self, &mut other);
+        }
+        self.incidents.extend(other.incidents);
+        self.incidents.sort_by_key(|incident| incident.until.is_some());
+        self.faults.extend(other.faults);
+        self.patterns.extend(other.patterns);
+        let place = |id: &str| self.incidents.iter().position(|incident| incident.id == id);
+        self.faults.sort_by_key(|fault| place(&fault.incident));
+        self.patterns.sort_by_key(|pattern| place(&pattern.incident));
+        self.releases.extend(other.releases);
+        self.releases.sort_by_key(|release| release.time);
+        self.finished.extend(other.finished);
+        self.has_more |= other.has_more;
+        self.scanned += other.scanned;
+        self.cut_short = self.cut_short.into_iter().chain(other.cut_short).min();
+        self.work = self.work.and(other.work);
+    }
+}
+
+/// The id of a finding without its environment, which it gets or loses as other environments come and go.
+pub(super) fn unmarked_id(finding: &Finding) -> &str {
+    finding.id().rsplit_once(ID_MARK).map_or(finding.id(), |(id, _)| id)
+}
+
+/// Undoes [`FindingsResult::mark`] for a finding, whose queries may then use summaries again.
+fn remove_marks(finding: &mut Finding) {
+    let Some(at) = finding.id().rfind(ID_MARK) else { return };
+    let conditions = queries_of(&Environment(finding.id()[at + ID_MARK.len()..].into()));
+    finding.state().0.truncate(at);
+    let unlimit = |query: &mut String| {
+        let rest = conditions.iter().find_map(|condition| query.strip_suffix(condition)?.strip_suffix(' '));
+        query.truncate(rest.map_or(query.len(), str::len));
+    };
+    match finding {
+        Finding::Fault(fault) => fault.record_queries().for_each(unlimit),
+        Finding::Pattern(pattern) => unlimit(&mut pattern.query),
+    }
+}

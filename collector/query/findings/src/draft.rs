@@ -1,0 +1,316 @@
+//! The work that the traces of an episode led to, before it is counted.
+
+use crate::bursts::{Bursts, with_recurrences};
+use crate::episodes::Episode;
+use crate::fault::{Called, Caller, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::Found;
+use crate::operations::{Courses, Operation};
+use crate::sample::Sample;
+use basics::Timestamp;
+use insights::grid::Grid;
+use model::{Amount, ProxyRefusal, Record, SpanStatus};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Most requests above the work that are kept.
+const REQUESTS_MAX: usize = 3;
+/// Episodes begin together if they are at most this far apart, or one cell.
+/// A longer time would merge two faults of one service that follow each other into one finding.
+const TOGETHER: Duration = Duration::from_secs(45);
+/// Operations whose thresholds differ by more than this factor are not counted with one query.
+/// A shared query uses the lower threshold, at which the normal spans of the slower operation might count as slow.
+const THRESHOLDS_APART: i64 = 4;
+
+/// Where traces led to.
+#[derive(Debug, Clone)]
+pub(super) struct Draft {
+    pub(super) service: Box<str>,
+    pub(super) called: Option<Called>,
+    pub(super) caller: Option<Caller>,
+    pub(super) refusal: Option<ProxyRefusal>,
+    /// At least one. One service reports them, in one way.
+    pub(super) operations: BTreeSet<Operation>,
+    pub(super) episode: Episode,
+    /// The first cell in which the episode may have begun, since the work had no spans in between.
+    pub(super) earliest: usize,
+    pub(super) has_failures: bool,
+    pub(super) slow_nanos: Option<i64>,
+    pub(super) passed_on_by: Vec<Box<str>>,
+    /// The trouble began in the episode's own operation.
+    pub(super) is_own: bool,
+    /// Traces show that it fails by itself clearly more often than it failed before.
+    pub(super) fails_by_itself: bool,
+    /// How many bad spans are one observation, since they are in one trace.
+    pub(super) per_trace: f64,
+    pub(super) bursts: Bursts,
+    pub(super) detail: Option<Detail>,
+    /// Requests that failed or waited because of the work, the nearest first. Often only these name the tenant.
+    pub(super) requests: Vec<Draft>,
+}
+
+/// One draft for each place and beginning. The origin of the trouble sets the time; operations that only noticed it do not
+/// extend it.
+pub(super) fn merged(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
+    drafts.sort_by_key(|draft| (!draft.is_own, draft.episode.from));
+    let mut merged: Vec<Draft> = Vec::new();
+    for draft in drafts {
+        match merged.iter_mut().find(|known| known.is_same_trouble(&draft, grid)) {
+            Some(known) => known.absorb(draft),
+            None => merged.push(draft),
+        }
+    }
+    merged
+}
+
+/// Leaves out the requests that fail more only because they pass on another fault. A few of their traces still lead to themselves,
+/// as they always did.
+pub(super) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
+    let is_echo = |draft: &Draft| {
+        let is_passed_on = |other: &Draft| {
+            other.has_failures
+                && other.episode.meets(&draft.episode)
+                && other.passed_on_by.contains(&draft.service)
+                && !draft.passed_on_by.contains(&other.service)
+        };
+        draft.has_failures
+            && draft.first().is_request()
+            && draft.caller.is_none()
+            && draft.refusal.is_none()
+            && !draft.fails_by_itself
+            && drafts.iter().any(is_passed_on)
+    };
+    drafts.iter().filter(|draft| !is_echo(draft)).cloned().collect()
+}
+
+/// Blames slow calls on the service that they have in common. A service without CPU, or with a slow network, sees all its
+/// callees as slow, although their own spans are as fast as before.
+pub(super) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
+    let is_slow_call = |draft: &Draft| !draft.has_failures && draft.first().is_outgoing() && draft.detail.is_none();
+    let callers: BTreeSet<Box<str>> =
+        drafts.iter().filter(|one| is_slow_call(one)).map(|one| one.reporter().into()).collect();
+    let mut by_callees: BTreeMap<(usize, Box<str>), Draft> = BTreeMap::new();
+    for caller in callers {
+        let own = || drafts.iter().filter(|draft| is_slow_call(draft) && *draft.reporter() == *caller);
+        if let Some(clearest) = own().max_by(|one, other| one.episode.likelier.total_cmp(&other.episode.likelier)) {
+            by_callees.insert((own().count(), caller.clone()), clearest.clone());
+        }
+    }
+    // The service with the most slow calls is examined first.
+    for ((_, caller), clearest) in by_callees.into_iter().rev() {
+        let is_with = |draft: &Draft| is_slow_call(draft) && draft.begins_with(&clearest, grid);
+        let is_out = |draft: &Draft| is_with(draft) && *draft.reporter() == *caller;
+        let callees: BTreeSet<Box<str>> =
+            drafts.iter().filter(|one| is_out(one)).map(|one| one.callee().into()).collect();
+        // If calls to this service are slow too, a draft already blames it, and its own slow calls are only dropped.
+        let is_waited_for =
+            drafts.iter().any(|draft| is_with(draft) && draft.caller.is_some() && draft.service == caller);
+        // Two databases may be slow for one reason of their own.
+        let has_traced_callee = drafts.iter().any(|draft| is_out(draft) && draft.caller.is_some());
+        if !is_waited_for && callees.len() < if has_traced_callee { 2 } else { 3 } {
+            continue;
+        }
+        let calls: Vec<Draft> = drafts.extract_if(.., |draft| is_out(draft)).collect();
+        if !is_waited_for {
+            let detail = Some(DetailKind::Callees.of(callees));
+            let mut all = Draft { service: caller.clone(), called: None, caller: None, detail, ..clearest.clone() };
+            let is_alike = |call: &Draft| {
+                (call.first().kind, call.first().proxy) == (clearest.first().kind, clearest.first().proxy)
+            };
+            calls.into_iter().filter(is_alike).for_each(|call| all.absorb(Draft { caller: None, ..call }));
+            all.passed_on_by.retain(|service| *service != caller);
+            drafts.push(all);
+        }
+    }
+    drafts
+}
+
+impl Draft {
+    /// All spans of an operation during an episode.
+    pub(super) fn of(operation: &Operation, episode: Episode) -> Draft {
+        Draft {
+            service: operation.service.clone(),
+            called: None,
+            caller: None,
+            refusal: None,
+            operations: BTreeSet::from([operation.clone()]),
+            episode,
+            earliest: episode.from,
+            has_failures: false,
+            slow_nanos: None,
+            passed_on_by: Vec::new(),
+            is_own: false,
+            fails_by_itself: false,
+            per_trace: 1.0,
+            bursts: Bursts::ONE,
+            detail: None,
+            requests: Vec::new(),
+        }
+    }
+
+    fn first(&self) -> &Operation {
+        self.operations.first().expect("a draft has an operation")
+    }
+
+    /// The service whose spans show the work.
+    fn reporter(&self) -> &str {
+        &self.first().service
+    }
+
+    /// What the work calls.
+    fn callee(&self) -> &str {
+        match (&self.caller, &self.called) {
+            (Some(_), _) => &self.service,
+            (None, Some(called)) => &called.name,
+            (None, None) => &self.first().name,
+        }
+    }
+
+    /// Whether a span with this outcome and duration is bad.
+    fn is_bad(&self, is_failed: bool, nanos: i64) -> bool {
+        self.slow_nanos.filter(|_| !self.has_failures).map_or(is_failed, |slow| nanos >= slow)
+    }
+
+    pub(super) fn is_bad_record(&self, record: &Record) -> bool {
+        record.span.is_some_and(|span| self.is_bad(span.status == SpanStatus::Error, span.duration_nanos))
+    }
+
+    /// The queries for the bad and the good spans among those of a query.
+    pub(super) fn bad_and_good(&self, query_text: &str) -> (String, String) {
+        match self.slow_nanos.filter(|_| !self.has_failures).map(Amount::of_nanos) {
+            Some(slow) => (format!("{query_text} duration>={slow}"), format!("{query_text} duration<{slow}")),
+            None => (format!("{query_text} status:error"), format!("{query_text} NOT status:error")),
+        }
+    }
+
+    /// The fault of the spans that `all_query` selects, before they are counted.
+    pub(super) fn fault(&self, courses: &Courses, all_query: &str, since: Timestamp) -> Fault {
+        let kind = if self.has_failures { FaultKind::Failure } else { FaultKind::Delay };
+        let names: BTreeSet<&Box<str>> = self.operations.iter().map(|operation| &operation.name).collect();
+        Fault {
+            called: self.called.clone(),
+            caller: self.caller.clone(),
+            refusal: self.refusal,
+            operations: names.into_iter().filter(|name| !name.is_empty()).cloned().collect(),
+            is_sampled_unevenly: self
+                .operations
+                .iter()
+                .filter_map(|one| courses.of(one))
+                .any(|one| one.is_sampled_unevenly()),
+            slow_nanos: self.slow_nanos,
+            passed_on_by: self.passed_on_by.clone(),
+            detail: self.detail.clone(),
+            query: self.bad_and_good(all_query).0,
+            ..Fault::new(kind, &self.service, all_query.to_owned(), since)
+        }
+    }
+
+    /// Its fault, with the sampled traces that this hits.
+    pub(super) fn found(&self, sample: &Sample, fault: Fault) -> Found {
+        Found::of_spans(fault, sample, &self.operations, &|at| {
+            self.is_bad(sample.class(at).is_error, sample.spans[at].nanos)
+        })
+    }
+
+    /// Extends the episode by earlier and later bursts of its operation.
+    pub(super) fn add_recurrences(&mut self, courses: &Courses, grid: Grid) {
+        let Some(course) = self.operations.iter().find_map(|operation| courses.of(operation)) else { return };
+        let cells = self
+            .slow_nanos
+            .filter(|_| !self.has_failures)
+            .map_or_else(|| course.failures(), |slow| course.slower_than(slow));
+        let cells: Vec<_> = cells.into_iter().map(|cell| cell.divided_by(self.per_trace)).collect();
+        (self.episode, self.bursts) = with_recurrences(self.episode, &cells, grid);
+        self.earliest = self.earliest.min(self.episode.from);
+    }
+
+    pub(super) fn begins_with(&self, other: &Draft, grid: Grid) -> bool {
+        let is_by = |one: &Draft, other: &Draft| {
+            one.earliest <= other.episode.from + 1
+                || grid.time_of(one.earliest).since(grid.time_of(other.episode.from)) <= TOGETHER
+        };
+        self.episode.meets(&other.episode) && is_by(self, other) && is_by(other, self)
+    }
+
+    /// Trouble that begins later in other operations, or of another kind, has another cause.
+    pub(super) fn is_same_trouble(&self, other: &Draft, grid: Grid) -> bool {
+        let is_named =
+            |one: &Operation| self.operations.iter().any(|own| own.name == one.name || own.proxy != one.proxy);
+        let is_part = other.has_failures == self.has_failures && other.operations.iter().all(is_named);
+        self.is_of_one_place(other)
+            && (self.begins_with(other, grid) || (is_part && self.episode.meets(&other.episode)))
+    }
+
+    pub(super) fn is_of_one_place(&self, other: &Draft) -> bool {
+        let caller_of = |draft: &Draft| draft.caller.as_ref().map(|caller| caller.name.clone());
+        let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
+        let (own, others) = (self.first(), other.first());
+        // The failures of one route say nothing about the delay of another.
+        let is_related = self.has_failures == other.has_failures
+            || !self.operations.is_disjoint(&other.operations)
+            || own.proxy != others.proxy;
+        self.service == other.service
+            && self.called == other.called
+            // A proxy's span for a call may be a server span.
+            && (own.kind == others.kind || (self.caller.is_some() && own.proxy.or(others.proxy).is_some()))
+            && caller_of(self) == caller_of(other)
+            && (repeats(self) == repeats(other) || !self.operations.is_disjoint(&other.operations))
+            && is_related
+    }
+
+    pub(super) fn absorb(&mut self, mut other: Draft) {
+        // Where a service and its proxy report the same work, only one of them is counted. The proxy knows more about
+        // calls, and the service about its requests.
+        let source = |draft: &Draft| (draft.first().proxy, draft.first().kind);
+        let is_other_source = source(self) != source(&other);
+        let is_best_source = |draft: &Draft| draft.first().proxy.is_some() == draft.caller.is_some();
+        let are_apart = !self.has_failures
+            && !other.has_failures
+            && self.operations.is_disjoint(&other.operations)
+            && self
+                .slow_nanos
+                .zip(other.slow_nanos)
+                .is_some_and(|(one, next)| one.max(next) / THRESHOLDS_APART > one.min(next));
+        let is_clearer = other.is_own && other.episode.likelier > self.episode.likelier;
+        // Where only one of the two drafts can be counted, keep the better source, or else the clearer episode.
+        if (is_other_source && !is_best_source(self) && is_best_source(&other))
+            || (!is_other_source && are_apart && is_clearer)
+        {
+            other.detail = other.detail.or_else(|| self.detail.clone());
+            std::mem::swap(self, &mut other);
+        }
+        self.fails_by_itself |= other.fails_by_itself;
+        self.refusal = self.refusal.or(other.refusal);
+        self.detail = self.detail.take().or(other.detail);
+        for service in other.passed_on_by {
+            if !self.passed_on_by.contains(&service) {
+                self.passed_on_by.push(service);
+            }
+        }
+        for request in other.requests {
+            if let Some(known) = self.requests.iter_mut().find(|known| known.is_of_one_place(&request)) {
+                known.operations.extend(request.operations);
+                known.slow_nanos = known.slow_nanos.into_iter().chain(request.slow_nanos).min();
+            } else if self.requests.len() < REQUESTS_MAX {
+                self.requests.push(request);
+            }
+        }
+        if let Some((own, other)) = self.caller.as_mut().zip(other.caller) {
+            own.is_refused |= other.is_refused;
+        }
+        // Adding the other draft's operations would count the same requests twice, or against the wrong threshold.
+        if is_other_source || are_apart {
+            return;
+        }
+        self.operations.extend(other.operations);
+        // An episode that was only seen in a caller must not stretch one that was seen at the origin.
+        if other.is_own || !self.is_own {
+            self.bursts = self.bursts.or(other.bursts);
+            self.has_failures |= other.has_failures;
+            self.slow_nanos = self.slow_nanos.into_iter().chain(other.slow_nanos).min();
+            self.earliest = self.earliest.min(other.earliest);
+            self.episode.from = self.episode.from.min(other.episode.from);
+            self.episode.until = self.episode.until.max(other.episode.until);
+            self.episode.likelier = self.episode.likelier.max(other.episode.likelier);
+        }
+    }
+}

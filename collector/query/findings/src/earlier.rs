@@ -1,0 +1,87 @@
+//! Finds failures and delays that began before the examined time, and slow drifts.
+//!
+//! A short slice of the same time yesterday, or of the oldest spans, is compared with the end of the range. Only if an operation
+//! is clearly worse than then is all the time since examined.
+
+use crate::candidates::candidates;
+use crate::described::Evidence;
+use crate::episodes::{is_clear, sum, whole};
+use crate::faults::{examples, faults};
+use crate::incidents::Found;
+use crate::operations::{Course, Courses, Operation};
+use crate::sample::Sample;
+use crate::{FindingsSources, Inquiry};
+use executor::QueryError;
+use insights::grid::{CELLS, Grid};
+use insights::margins::{SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use insights::oldest;
+use model::TimeRange;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// A whole day, so that the daily course of the load does not count.
+const LOOKBACK: Duration = Duration::from_secs(24 * 3_600);
+/// The slice takes as long as this many spans do at present, within these bounds.
+/// A larger slice would slow down every check, since it is read even when nothing is wrong.
+const SLICE_SPANS: f64 = 16_000.0;
+const SLICE_MIN: Duration = Duration::from_secs(5);
+const SLICE_MAX: Duration = Duration::from_secs(20 * 60);
+/// A median needs this many spans.
+const SPANS_MIN: u64 = 20;
+/// The share of failures that makes a second look worthwhile.
+const FAILED_SHARE_MIN: f64 = 0.02;
+
+/// `is_known` tells the operations whose trouble a finding explains already.
+pub(super) fn lasting(
+    inquiry: &mut Inquiry<'_>,
+    sources: FindingsSources<'_>,
+    evidence: Evidence<'_>,
+    is_known: &dyn Fn(&Operation) -> bool,
+) -> Result<Vec<Found>, QueryError> {
+    let (window, present) = (inquiry.window(), evidence.courses);
+    // The reference slice lies a day back, or at the oldest spans, and always before the examined time. If too little
+    // of it remains, there is no baseline.
+    let start =
+        oldest(sources.spans).max(window.end.saturating_sub(LOOKBACK).min(window.start.saturating_sub(SLICE_MAX)));
+    let per_span = window.end.since(window.start).as_nanos() as f64 / present.spans.max(1) as f64;
+    let length = Duration::from_nanos(whole(per_span * SLICE_SPANS)).clamp(SLICE_MIN, SLICE_MAX);
+    let slice = TimeRange { start, end: start.saturating_add(length).min(window.start) };
+    if slice.end.since(slice.start) < length / 4 || present.all.is_empty() {
+        return Ok(Vec::new());
+    }
+    let then = inquiry.on_grid(Grid::over(slice), |inquiry| Courses::read(inquiry, sources.spans, slice))?;
+    // A cheap comparison comes first: the slice against the last quarter of the examined time, as far as that is in the
+    // range.
+    let last = inquiry.grid.last_cell() + 1;
+    let recent = (last - last.div_ceil(4)).max(inquiry.range_from().min(last - 1))..last;
+    let is_worse = |now: &Course, then: &Course| {
+        let failed = sum(&now.failures()[recent.clone()]);
+        let median = |course: &Course, cells| course.percentile(cells, 50).filter(|(_, spans)| *spans >= SPANS_MIN);
+        let is_slower = median(now, recent.clone()).zip(median(then, 0..CELLS)).is_some_and(|((now, _), (then, _))| {
+            now as f64 >= then as f64 * SLOWER_MARGINS[0].1 && now - then >= SLOWER_NANOS_MIN
+        });
+        is_slower || (failed.share() >= FAILED_SHARE_MIN && is_clear(failed, sum(&then.failures())))
+    };
+    let worse =
+        then.all.iter().filter(|(operation, then)| present.all.get(operation).is_some_and(|now| is_worse(now, then)));
+    let worse: BTreeSet<&Operation> =
+        worse.map(|(operation, _)| operation).filter(|operation| !is_known(operation)).collect();
+    if worse.is_empty() {
+        return Ok(Vec::new());
+    }
+    // Run the ordinary detection again over all the time since the slice, for the operations that are worse.
+    inquiry.on_grid(Grid::over_summaries(TimeRange { start, end: inquiry.grid.end() }), |inquiry| {
+        let courses = &Courses::read(inquiry, sources.spans, inquiry.window())?;
+        let mut candidates = candidates(inquiry, courses, &|operation| worse.contains(operation));
+        candidates.retain(|candidate| !candidate.is_faint);
+        if candidates.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut sample = Sample::read(inquiry, sources, courses, 0, &[])?;
+        sample.add_examples(inquiry, sources.spans, &examples(inquiry, &sample, &candidates))?;
+        let searched = inquiry.searched(courses);
+        let found = faults(inquiry, Evidence { courses, sample: &sample, searched, ..evidence }, &candidates)?;
+        // The traces of another sample cannot be compared with those of the other findings.
+        Ok(found.into_iter().map(|one| one.finding.into()).collect())
+    })
+}

@@ -1,0 +1,289 @@
+//! What a finding about spans or metrics says.
+
+use crate::releases::Release;
+use crate::shared::SharedValue;
+use basics::Timestamp;
+use insights::{Figures, NodeKind};
+use model::{ProxyRefusal, TimeRange};
+
+/// Something that fails, is slow, has stopped or is running out.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Fault {
+    /// Names it without its times, so that it can be recognised in the result for another range.
+    pub id: String,
+    /// The id of its [`Incident`](super::Incident).
+    pub incident: String,
+    /// What is wrong. What fails may be slow as well.
+    pub kind: FaultKind,
+    /// The service that does the work. For a backlog it is the consumer group, and for a target that is down its job.
+    pub service: Box<str>,
+    /// What the service calls there, where the work is a call that no other span explains; or the queue that it reads.
+    pub called: Option<Called>,
+    /// The caller, if the trouble is between the two services. Operations, figures and queries are then those of the caller.
+    pub caller: Option<Caller>,
+    /// Why a proxy refused the work, if it did.
+    pub refusal: Option<ProxyRefusal>,
+    /// The one value that is affected, if the rest of the work is fine. Figures and queries are then those of its spans.
+    pub only: Option<Only>,
+    /// The names of the spans.
+    pub operations: Vec<Box<str>>,
+    /// When the first affected span began.
+    pub since: Timestamp,
+    /// When the last one did; `None` while the fault continues.
+    pub until: Option<Timestamp>,
+    /// The number of separate bursts; 1 if it had no pause.
+    pub episodes: usize,
+    /// All such work in `counted`.
+    pub during: FaultFigures,
+    /// The time of the fault, as far as it is within the examined time.
+    pub counted: TimeRange,
+    /// All such work in `baseline`.
+    pub before: FaultFigures,
+    /// A time before the fault.
+    pub baseline: TimeRange,
+    /// Its spans stand for different numbers of requests, so the share of affected ones is not a rate.
+    pub is_sampled_unevenly: bool,
+    /// The duration from which a span counts as slow.
+    pub slow_nanos: Option<i64>,
+    /// Services that failed or waited because of it, the nearest first.
+    pub passed_on_by: Vec<Box<str>>,
+    /// A version of the service that was deployed shortly before.
+    pub release: Option<Release>,
+    /// What the affected spans have in common, unlike others of this work.
+    pub shared: Vec<SharedValue>,
+    /// What traces or metrics say beyond the figures.
+    pub detail: Option<Detail>,
+    /// The query for the affected spans.
+    pub query: String,
+    /// The query for all such work.
+    pub all_query: String,
+}
+
+/// What is wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FaultKind {
+    /// Spans fail.
+    Failure,
+    /// Spans take long.
+    Delay,
+    /// Requests get a client error, such as 401 or 429.
+    Refusals,
+    /// Messages wait long for their consumer.
+    Wait,
+    /// Requests lack a call, a span or a log line that they used to have.
+    Missing,
+    /// A service handles no more requests or messages.
+    Silence,
+    /// Far fewer requests arrive.
+    Traffic,
+    /// Messages pile up in a queue.
+    Backlog,
+    /// A target cannot be scraped.
+    Down,
+    /// An instance uses much of its CPU limit.
+    Cpu,
+    /// An instance is near its memory limit.
+    Memory,
+}
+
+impl FaultKind {
+    /// All of them. Their indexes here are stored, so new ones are appended.
+    pub const ALL: [FaultKind; 11] = {
+        use FaultKind::*;
+        [Failure, Delay, Refusals, Wait, Missing, Silence, Traffic, Backlog, Down, Cpu, Memory]
+    };
+
+    /// The name in API responses.
+    pub fn name(self) -> &'static str {
+        match self {
+            FaultKind::Failure => "failure",
+            FaultKind::Delay => "delay",
+            FaultKind::Refusals => "refusals",
+            FaultKind::Wait => "wait",
+            FaultKind::Missing => "missing",
+            FaultKind::Silence => "silence",
+            FaultKind::Traffic => "traffic",
+            FaultKind::Backlog => "backlog",
+            FaultKind::Down => "down",
+            FaultKind::Cpu => "cpu",
+            FaultKind::Memory => "memory",
+        }
+    }
+}
+
+/// What traces or metrics say about a fault. [`DetailKind`] gives the meaning of the other fields; unused ones are empty or 0.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Detail {
+    /// What it is about.
+    pub kind: DetailKind,
+    /// Names of exceptions, spans, callees or instances.
+    pub names: Vec<Box<str>>,
+    /// A figure during the fault.
+    pub value: f64,
+    /// The same figure before it.
+    pub before: f64,
+    /// The query behind `value`.
+    pub query: String,
+}
+
+/// What a [`Detail`] is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DetailKind {
+    /// The fault is about new exceptions of these types.
+    Exception,
+    /// The requests got these status codes.
+    Status,
+    /// The time is spent in this span of the service.
+    Span,
+    /// The service waits longer for all these callees, whose own spans are as fast as before.
+    Callees,
+    /// Each request makes this call `value` times, by sampled traces.
+    Repeats,
+    /// Requests lack these calls or spans. `value` is the share of sampled requests that have the first, and `query` finds it.
+    MissingSpans,
+    /// Requests lack these log lines. `value` is the share of sampled requests that have the first.
+    MissingLines,
+    /// `value` is the median wait of sampled messages, in nanoseconds.
+    Wait,
+    /// `value` calls or messages were sent to the service meanwhile, and `query` finds their spans.
+    Sent,
+    /// `value` is the latest result of the PromQL `query` during the fault, for this instance or queue.
+    Metric,
+}
+
+impl DetailKind {
+    /// All of them. Their indexes here are stored, so new ones are appended.
+    pub const ALL: [DetailKind; 10] = {
+        use DetailKind::*;
+        [Exception, Status, Span, Callees, Repeats, MissingSpans, MissingLines, Wait, Sent, Metric]
+    };
+
+    /// The name in API responses.
+    pub fn name(self) -> &'static str {
+        match self {
+            DetailKind::Exception => "exception",
+            DetailKind::Status => "status",
+            DetailKind::Span => "span",
+            DetailKind::Callees => "callees",
+            DetailKind::Repeats => "repeats",
+            DetailKind::MissingSpans => "missing_spans",
+            DetailKind::MissingLines => "missing_lines",
+            DetailKind::Wait => "wait",
+            DetailKind::Sent => "sent",
+            DetailKind::Metric => "metric",
+        }
+    }
+
+    /// A detail that has only names.
+    pub(super) fn of(self, names: impl IntoIterator<Item = Box<str>>) -> Detail {
+        Detail { kind: self, names: names.into_iter().collect(), value: 0.0, before: 0.0, query: String::new() }
+    }
+}
+
+/// The value of an attribute that a fault is limited to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Only {
+    /// The key of the attribute, on the span or its resource.
+    pub field: Box<str>,
+    /// Its value.
+    pub value: Box<str>,
+    /// The same work without that value, since the fault began.
+    pub others: FaultFigures,
+}
+
+/// A database, cache, queue or server that a service calls.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Called {
+    /// Its name.
+    pub name: Box<str>,
+    /// What it is.
+    pub kind: NodeKind,
+}
+
+/// A service whose calls to another one get no response, or take longer than the other's spans.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Caller {
+    /// Its name.
+    pub name: Box<str>,
+    /// Some were refused on their way: a circuit breaker is open, or no host is available.
+    pub is_refused: bool,
+}
+
+/// How work went. Stored spans are counted, as in a search.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct FaultFigures {
+    /// How many spans, how many of them failed, how long they took. Of a fault about an exception, only its failures count.
+    pub figures: Figures,
+    /// How many were slow.
+    pub slow: u64,
+    /// How many the fault's query finds.
+    pub affected: u64,
+}
+
+impl Fault {
+    /// A fault that affects all the spans of a query, and is not counted yet.
+    pub(super) fn new(kind: FaultKind, service: &str, all_query: String, since: Timestamp) -> Fault {
+        let no_time = TimeRange { start: since, end: since };
+        Fault {
+            id: String::new(),
+            incident: String::new(),
+            kind,
+            service: service.into(),
+            called: None,
+            caller: None,
+            refusal: None,
+            only: None,
+            operations: Vec::new(),
+            since,
+            until: None,
+            episodes: 1,
+            during: FaultFigures::default(),
+            counted: no_time,
+            before: FaultFigures::default(),
+            baseline: no_time,
+            is_sampled_unevenly: false,
+            slow_nanos: None,
+            passed_on_by: Vec::new(),
+            release: None,
+            shared: Vec::new(),
+            detail: None,
+            query: all_query.clone(),
+            all_query,
+        }
+    }
+
+    /// The service whose spans show the work.
+    pub(super) fn reporter(&self) -> &str {
+        self.caller.as_ref().map_or(&self.service, |caller| &caller.name)
+    }
+
+    /// Its detail, if that is of this kind.
+    pub(super) fn detail_of(&self, kind: DetailKind) -> Option<&Detail> {
+        self.detail.as_ref().filter(|detail| detail.kind == kind)
+    }
+
+    /// Its kind and its place, from which its id is made.
+    pub(super) fn place(&self) -> String {
+        let mut parts = vec![self.kind.name().to_owned(), self.service.to_string()];
+        parts.extend(self.called.as_ref().map(|called| format!("to:{}", called.name)));
+        parts.extend(self.caller.as_ref().map(|caller| format!("from:{}", caller.name)));
+        parts.extend(self.only.as_ref().map(|only| format!("{}={}", only.field, only.value)));
+        parts.join(":")
+    }
+
+    /// Whether it is another fault, limited to one value.
+    pub(super) fn refines(&self, other: &Fault) -> bool {
+        self.only.is_some()
+            && other.only.is_none()
+            && (self.kind, &self.service, &self.called, self.reporter())
+                == (other.kind, &other.service, &other.called, other.reporter())
+            && self.shares_operation(other)
+            && crate::incidents::begin_together(self.since, other.since)
+    }
+
+    /// Whether two faults have an operation in common. One that names none is about all.
+    pub(super) fn shares_operation(&self, other: &Fault) -> bool {
+        [self, other].iter().any(|fault| fault.operations.is_empty())
+            || self.operations.iter().any(|name| other.operations.contains(name))
+    }
+}

@@ -1,0 +1,390 @@
+//! Finds work that fails or is slow, at its origin.
+//!
+//! For each [`Candidate`] some traces are followed down to the span that failed, or took the time, by itself. The work found there
+//! is then counted exactly. Evidence is counted in traces: the twelve slow queries of one request are one observation.
+//!
+//! A rise of bad spans that is too small to be a fault is followed in the same way. It is reported only if it belongs to one
+//! value of an attribute: see [`super::values`].
+
+use crate::candidates::{Candidate, Trouble, has_doubled};
+use crate::described::{Evidence, described, measure_episode};
+use crate::draft::{Draft, merged, with_common_ends, without_echoes};
+use crate::episodes::{
+    BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
+};
+use crate::fault::{Called, Caller, DetailKind, Fault, FaultKind};
+use crate::incidents::Found;
+use crate::operations::{Course, Example, Operation, rounded_up, spread};
+use crate::origin::{Origin, passed_on_by, requests_above};
+use crate::sample::Sample;
+use crate::time_spent::Usual;
+use crate::values::{SHARE_MAX, faults_by_value};
+use crate::{Inquiry, observations, origin, time_spent};
+use executor::QueryError;
+use insights::NodeKind;
+use model::PeerKind;
+use std::cell::RefCell;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
+
+/// Most origins of faint rises whose spans are compared by value. Each costs samples of bad and good spans, and exact
+/// counts for the values that these suggest (decision 0030).
+const HINTS_MAX: usize = 4;
+/// A few failures that a fault causes elsewhere may begin this many cells after it.
+const ECHO_CELLS: usize = 6;
+/// Faults of single values replace that of the whole work if they have this share of its additional bad spans, in per cent.
+/// A lower share would blame one value while others suffer too. A higher one would report the same trouble twice.
+const EXPLAINED_SHARE: u64 = 70;
+/// Traces that are followed for an episode.
+const FOLLOWED_MAX: usize = 12;
+/// Examples are read for an episode that has fewer traces in the sample's slices.
+const FOLLOWED_MIN: usize = 3;
+/// Episodes whose examples are all read. Most others only pass on the trouble of these, and get one.
+const FOLLOWED_IN_FULL: usize = 4;
+/// A delay that is over sooner is one pause, however many requests it hit.
+const DELAY_MIN: Duration = Duration::from_secs(10);
+/// The share of slow spans must grow by this factor. A much higher one would miss slowdowns at the gate's margin, whose
+/// threshold many spans may pass in calm times too.
+const SLOW_TIMES_MORE: f64 = 1.4;
+
+/// The examples whose traces the sample lacks.
+pub(super) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
+    let lacking = candidates.iter().filter(|candidate| {
+        !sample.is_complete
+            && candidate.bad_spans(inquiry, sample).filter(|at| sample.spans[*at].is_whole).count() < FOLLOWED_MIN
+    });
+    let of_candidate = |(rank, candidate): (usize, &Candidate)| {
+        let most = if rank < FOLLOWED_IN_FULL {
+            usize::MAX
+        } else if candidate.is_faint {
+            FOLLOWED_MIN
+        } else {
+            1
+        };
+        spread(candidate.examples.clone(), most)
+    };
+    lacking.enumerate().flat_map(of_candidate).collect()
+}
+
+pub(super) fn faults(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    candidates: &[Candidate],
+) -> Result<Vec<Found>, QueryError> {
+    let grid = inquiry.grid;
+    let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
+        candidates.iter().partition(|candidate| candidate.is_faint);
+    // Follow the clear candidates to their origins. Bursts are joined only once the origin is known, so that two causes
+    // that hit one route stay apart (decision 0030). The longer episodes may then overlap, and are merged again.
+    let mut drafts = merged(clear.into_iter().flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
+    drafts.iter_mut().for_each(|draft| draft.add_recurrences(evidence.courses, grid));
+    let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
+    // Follow the faint rises that these origins do not already account for.
+    let faint = faint.into_iter().filter(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
+    let mut hints = merged(faint.flat_map(|one| followed(inquiry, evidence, one)).collect(), grid);
+    hints.retain(|hint| !drafts.iter().any(|draft| draft.is_same_trouble(hint, grid)));
+    for found in [&mut drafts, &mut hints] {
+        found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    }
+    inquiry.limit(&mut drafts);
+    // Count the spans of each origin exactly. A faint rise can only yield the fault of a single attribute value.
+    let (mut faults, mut by_value) = (Vec::new(), Vec::new());
+    for draft in &drafts {
+        let (fault, of_values) = counted(inquiry, evidence, draft)?;
+        faults.extend(fault.map(|fault| draft.found(evidence.sample, fault)));
+        by_value.extend(of_values);
+    }
+    for hint in hints.iter().take(HINTS_MAX) {
+        by_value.extend(faults_by_value(inquiry, evidence, hint)?);
+    }
+    // Several drafts may lead to one value. The deepest has the most services above it.
+    by_value.sort_by_key(|one| Reverse(one.fault().map(|fault| fault.passed_on_by.len())));
+    for one in by_value {
+        if !faults.iter().filter_map(Found::fault).any(|known| one.fault().is_some_and(|fault| explains(known, fault)))
+        {
+            faults.push(one);
+        }
+    }
+    Ok(faults)
+}
+
+/// Whether another fault is about the same value at the same time, here or in a service that waited.
+fn explains(known: &Fault, other: &Fault) -> bool {
+    let value = |fault: &Fault| fault.only.as_ref().map(|only| (only.field.clone(), only.value.clone()));
+    let begins_before_end = |one: &Fault, other: &Fault| other.until.is_none_or(|until| one.since <= until);
+    (known.kind, value(known)) == (other.kind, value(other))
+        && (known.service == other.service || known.passed_on_by.contains(&other.service))
+        && begins_before_end(known, other)
+        && begins_before_end(other, known)
+}
+
+/// Counts exactly what a draft stands for. Returns its fault, unless the faults of single values say it better, and those.
+fn counted(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    draft: &Draft,
+) -> Result<(Option<Fault>, Vec<Found>), QueryError> {
+    let query_text = evidence.courses.query_of(&draft.operations);
+    let window = inquiry.window();
+    let Some((fault, measured)) = measure_episode(inquiry, evidence, draft, &query_text, window)? else {
+        return Ok((None, Vec::new()));
+    };
+    let (within, outside) = (measured.during.cell(), measured.outside());
+    // The exact counts must confirm the episode. An origin in the candidate's own operation was picked among many
+    // stretches of time, and needs the full evidence. An origin that traces led to is tested in one stretch, and needs
+    // less.
+    let is_enough = match () {
+        // The shares of stored spans are biased here. The operation's own time series has applied the sampling weights.
+        () if fault.is_sampled_unevenly => draft.is_own,
+        // A new operation was compared with its siblings, and bursts with the pauses between them.
+        () if outside.all == 0 => within.bad >= BAD_MIN && (draft.has_failures || draft.is_own),
+        () if draft.is_own && draft.bursts.count > 1 => within.share() >= SLOW_TIMES_MORE * outside.share(),
+        // Traces of an episode may also lead to work that always behaves this way.
+        () if draft.has_failures => {
+            if draft.is_own {
+                is_clear(within, outside) || has_doubled(within, outside)
+            } else {
+                is_confirmed(within, outside)
+            }
+        }
+        () => {
+            let least = if draft.is_own { LIKELIER } else { LIKELIER_CONFIRMING };
+            within.bad >= BAD_MIN
+                && shifted(within, outside) >= least
+                && within.share() >= SLOW_TIMES_MORE * outside.share()
+        }
+    };
+    let lasts = fault.kind == FaultKind::Failure || measured.counted.end.since(fault.since) >= DELAY_MIN;
+    if !is_enough || !lasts {
+        return Ok((None, Vec::new()));
+    }
+    // A fault of a small part of the work may belong to one tenant or instance. If such values account for most of the
+    // excess over the baseline, they are reported instead of the whole operation.
+    let is_small = within.bad * 100 <= within.all * SHARE_MAX;
+    let by_value = if is_small { faults_by_value(inquiry, evidence, draft)? } else { Vec::new() };
+    let explained: u64 = by_value
+        .iter()
+        .filter_map(Found::fault)
+        .filter(|one| one.service == draft.service)
+        .map(|one| one.during.affected)
+        .sum();
+    let usual = within.all.saturating_mul(outside.bad) / outside.all.max(1);
+    if explained > 0 && explained * 100 >= within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
+        return Ok((None, by_value));
+    }
+    Ok((described(inquiry, evidence, draft, fault, measured)?, by_value))
+}
+
+impl Candidate {
+    /// The bad spans of its episode in the sample.
+    fn bad_spans<'a>(&'a self, inquiry: &Inquiry<'_>, sample: &'a Sample) -> impl Iterator<Item = usize> + use<'a> {
+        let times = inquiry.times_of(self.episode);
+        let all = self.operations.iter().flat_map(move |operation| sample.spans_of(operation, times)).copied();
+        // Courses count in steps, so the threshold may lie above spans that they have counted.
+        let slow = self
+            .trouble
+            .slow_nanos()
+            .map(|slow| record_store::traffic::nanos_of_step(record_store::traffic::step_of(slow)));
+        all.filter(move |at| slow.map_or(sample.class(*at).is_error, |slow| sample.spans[*at].nanos >= slow))
+    }
+
+    /// Whether it is the same kind of trouble as a known fault, began with it, and is in a service that the fault affects.
+    fn is_echo_of(&self, draft: &Draft) -> bool {
+        let (own, known) = (self.episode, draft.episode);
+        draft.has_failures == (self.trouble == Trouble::Failure)
+            && (known.from..known.from + ECHO_CELLS).contains(&(own.from + 1))
+            && own.until <= known.until + 1
+            && draft.passed_on_by.contains(&self.operations[0].service)
+    }
+
+    /// Whether those of its `failed` spans in which no call failed stand for twice its earlier failures.
+    fn fails_by_itself(&self, evidence: Evidence<'_>, failed: &[usize]) -> bool {
+        let own = failed.iter().filter(|at| !origin::fails_in_call(evidence.sample, **at)).count();
+        let courses = self.operations.iter().filter_map(|operation| evidence.courses.of(operation));
+        let before = courses.fold(Cell::default(), |all, course| all.and(sum(&course.failures()[..self.episode.from])));
+        own >= FOLLOWED_MIN && own as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * before.share()
+    }
+
+    /// Whether other work failed more than usual at that time, too. Work without a past may be the cause.
+    fn is_unusual(&self, course: Option<&Course>) -> bool {
+        let is_enough = if self.is_faint { is_higher } else { is_confirmed };
+        course.is_some_and(|course| {
+            course.begins() >= self.episode.from || is_clear_in(self.episode, &course.failures(), is_enough)
+        })
+    }
+}
+
+/// Where the traces of a candidate lead to, if a third of them lead there, or to calls that were refused.
+fn followed(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, candidate: &Candidate) -> Vec<Draft> {
+    let Evidence { sample, courses, .. } = evidence;
+    let mut bad: Vec<usize> = candidate.bad_spans(inquiry, sample).collect();
+    // The scan statistic took each span as independent. Test the episode again with the bad spans of one trace as one
+    // observation, or a single stalled request with many queries would be a finding.
+    let moments = observations(bad.iter().map(|at| (sample.spans[*at].trace(), sample.spans[*at].start)));
+    let per_trace = (bad.len() as f64 / moments.max(1) as f64).max(1.0);
+    let Candidate { episode, trouble, .. } = *candidate;
+    if !candidate.is_faint
+        && (episode.likelier / per_trace < inquiry.likelier_min || episode.within.divided_by(per_trace).bad < BAD_MIN)
+    {
+        return Vec::new();
+    }
+    let earliest =
+        candidate.operations.iter().filter_map(|one| courses.of(one)).map(|one| one.quiet_from(episode.from)).min();
+    let usual = Usual::before(sample, courses, inquiry.grid.time_of(episode.from), episode.from);
+    let follower = Follower {
+        inquiry,
+        evidence,
+        candidate,
+        usual,
+        per_trace,
+        earliest: earliest.unwrap_or(episode.from),
+        unusual: RefCell::default(),
+    };
+    bad.retain(|at| sample.spans[*at].is_whole);
+    // The callees of the newest spans may not have exported theirs yet.
+    if bad.iter().any(|at| sample.spans[*at].end() < sample.settled) {
+        bad.retain(|at| sample.spans[*at].end() < sample.settled);
+    }
+    // Summaries keep no example traces of short spans. With no trace to follow, the delay is reported at the request
+    // itself.
+    if bad.is_empty()
+        && trouble != Trouble::Failure
+        && candidate.examples.is_empty()
+        && !candidate.is_brief
+        && candidate.operations[0].is_request()
+    {
+        return vec![Draft { slow_nanos: trouble.slow_nanos(), ..follower.draft_of(&candidate.operations[0]) }];
+    }
+    // Follow traces from across the episode. Each one is a vote for the origin that it leads to.
+    let bad = spread(bad, FOLLOWED_MAX);
+    let mut drafts: Vec<(Draft, usize)> = Vec::new();
+    for draft in bad.iter().filter_map(|at| follower.follow(*at)) {
+        match drafts.iter_mut().find(|(known, _)| known.is_of_one_place(&draft)) {
+            Some((known, count)) => {
+                known.absorb(draft);
+                *count += 1;
+            }
+            None => drafts.push((draft, 1)),
+        }
+    }
+    // Now and then a breaker lets a call through, so that few of the traces may show it.
+    let is_refused =
+        |draft: &Draft| draft.refusal.is_some() || draft.caller.as_ref().is_some_and(|caller| caller.is_refused);
+    let most = drafts.iter().map(|(_, count)| *count).max().unwrap_or(0);
+    // An origin needs a third of the traces, and more than half as many as the leading origin.
+    drafts.retain(|(draft, count)| (count * 3 >= bad.len() && count * 2 > most) || is_refused(draft));
+    // A brief delay may be noise, unless its traces show a repeated call as the reason.
+    let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
+    drafts.retain(|(draft, _)| !candidate.is_brief || repeats(draft));
+    let mut drafts: Vec<Draft> = drafts.into_iter().map(|(draft, _)| draft).collect();
+    for draft in drafts.iter_mut().filter(|draft| draft.is_own) {
+        // Few traces cannot show all the operations that fail together.
+        draft.operations.extend(candidate.operations.iter().cloned());
+        draft.fails_by_itself = draft.has_failures && candidate.fails_by_itself(evidence, &bad);
+    }
+    drafts
+}
+
+/// Follows the traces of one candidate.
+struct Follower<'a> {
+    inquiry: &'a Inquiry<'a>,
+    evidence: Evidence<'a>,
+    candidate: &'a Candidate,
+    usual: Usual<'a>,
+    per_trace: f64,
+    earliest: usize,
+    /// Its traces go through the same few operations.
+    unusual: RefCell<HashMap<Operation, bool>>,
+}
+
+impl Follower<'_> {
+    fn follow(&self, bad: usize) -> Option<Draft> {
+        let (sample, trouble) = (self.evidence.sample, self.candidate.trouble);
+        let Origin { span, callee, detail } = match trouble {
+            Trouble::Failure => self.of_failure(bad),
+            Trouble::Delay(_) => time_spent::origin(&self.usual, bad)?,
+        };
+        let of_span = |span: usize| Draft {
+            slow_nanos: self.threshold(span),
+            passed_on_by: passed_on_by(sample, span, trouble),
+            ..self.draft_of(sample.operation(span))
+        };
+        let (operation, is_failure) = (sample.operation(span), trouble == Trouble::Failure);
+        let mut draft = Draft {
+            refusal: origin::refusal(sample, span).filter(|_| is_failure).map(|(reason, _)| reason),
+            requests: requests_above(sample, span, trouble).into_iter().map(of_span).collect(),
+            detail,
+            ..of_span(span)
+        };
+        match callee.filter(|callee| *callee != operation.service) {
+            // The trouble is between two services. The callee is blamed, but only the caller's spans can be counted.
+            Some(callee) => {
+                let is_refused = is_failure && origin::is_refused(sample, span);
+                draft.passed_on_by.insert(0, operation.service.clone());
+                (draft.service, draft.caller) = (callee, Some(Caller { name: operation.service.clone(), is_refused }));
+            }
+            None if operation.is_request() && operation.proxy.is_none() => {}
+            // Any other call is named by the service that answered it, or else by the peer that its span names.
+            None => {
+                let answering = sample.answers(span).pop().filter(|_| operation.is_outgoing());
+                let answering = answering
+                    .map(|answer| Called { name: sample.operation(answer).service.clone(), kind: NodeKind::Service });
+                draft.called = answering
+                    .or_else(|| operation.peer.clone().map(|peer| Called { name: peer.name, kind: peer.kind.into() }));
+            }
+        }
+        Some(draft)
+    }
+
+    fn of_failure(&self, bad: usize) -> Origin {
+        let Evidence { sample, courses, .. } = self.evidence;
+        let is_unusual = |operation: &Operation| {
+            let mut known = self.unusual.borrow_mut();
+            *known.entry(operation.clone()).or_insert_with(|| self.candidate.is_unusual(courses.of(operation)))
+        };
+        let span = origin::of_failure(sample, bad, &is_unusual);
+        let operation = sample.operation(span);
+        // Blame the service that sends spans but does not respond, not its caller.
+        let silent = || {
+            let address = operation.peer.as_ref().filter(|peer| peer.kind == PeerKind::External);
+            let addressed =
+                address.and_then(|peer| self.inquiry.names.at_address(&peer.name, &sample.class(span).service));
+            let addressed = addressed.filter(|service| courses.of_service(service).next().is_some());
+            addressed.or_else(|| sample.answering(operation).filter(|_| address.is_some() || operation.peer.is_none()))
+        };
+        let refusing = origin::refusal(sample, span).and_then(|(_, callee)| callee).map(Box::from);
+        Origin {
+            callee: refusing.or_else(|| origin::is_unanswered(sample, span).then(silent).flatten()),
+            ..Origin::at(span)
+        }
+    }
+
+    /// A draft of an operation that the candidate's traces pass through.
+    fn draft_of(&self, operation: &Operation) -> Draft {
+        Draft {
+            earliest: self.earliest,
+            has_failures: self.candidate.trouble == Trouble::Failure,
+            is_own: self.candidate.operations.contains(operation),
+            per_trace: self.per_trace,
+            ..Draft::of(operation, self.candidate.episode)
+        }
+    }
+
+    /// The duration from which spans like this one count as slow.
+    fn threshold(&self, span: usize) -> Option<i64> {
+        let (slow, sample) = (self.candidate.trouble.slow_nanos()?, self.evidence.sample);
+        let (operation, nanos) = (sample.operation(span), sample.spans[span].nanos);
+        if self.candidate.operations.contains(operation) {
+            return Some(slow);
+        }
+        let own = self.evidence.courses.of(operation).and_then(Course::slow_nanos);
+        let usual = self.usual.nanos(operation).unwrap_or(0);
+        // An operation may have no threshold that this span reaches. The geometric mean of the usual duration and this
+        // one then separates them, and is at least a quarter of this one.
+        let halfway = || rounded_up(whole((usual.max(nanos / 16) as f64 * nanos as f64).sqrt()).cast_signed());
+        // A faint rise is told from the usual slow spans by the candidate's higher threshold.
+        let inherited = Some(slow).filter(|slow| self.candidate.is_faint && *slow > usual * 2);
+        Some(own.into_iter().chain(inherited).filter(|slow| *slow <= nanos).max().unwrap_or_else(halfway))
+    }
+}

@@ -1,0 +1,124 @@
+//! A finding as one line of English, without its times. The web UI has its own words for the same facts.
+//!
+//! Always true: each number in a headline is a figure of its finding that a search or a PromQL query gives. Figures from the
+//! sample are left out.
+
+use crate::fault::{DetailKind, Fault, FaultKind};
+use crate::incidents::Finding;
+use model::Amount;
+
+/// Most names that a headline lists.
+const NAMES_MAX: usize = 3;
+/// Most characters of a message in a headline.
+const MESSAGE_CHARACTERS_MAX: usize = 140;
+/// A percentile that has grown by a smaller factor does not show a delay.
+const GROWTH_MIN: f64 = 1.3;
+
+impl Finding {
+    /// What is wrong and where, such as `payment: 87% errors in POST /charges`.
+    pub fn headline(&self) -> String {
+        match self {
+            Finding::Fault(fault) => fault.headline(),
+            Finding::Pattern(pattern) => {
+                let line: String =
+                    pattern.message.lines().next().unwrap_or("").chars().take(MESSAGE_CHARACTERS_MAX).collect();
+                format!("{}: new {}: {line}", pattern.service, if pattern.is_error { "error" } else { "warning" })
+            }
+        }
+    }
+}
+
+impl Fault {
+    /// See [`Finding::headline`].
+    pub fn headline(&self) -> String {
+        let (during, work) = (&self.during, self.work());
+        let names = self.detail.as_ref().map_or_else(String::new, |detail| listed(&detail.names));
+        let value = self.detail.as_ref().map_or(0.0, |detail| detail.value);
+        let affected = |noun: &str| match self.is_sampled_unevenly {
+            true => format!("{} {noun}", during.affected),
+            false => format!("{} {noun}", percent(during.affected as f64 / during.figures.requests.max(1) as f64)),
+        };
+        let queue = self.called.as_ref().map(|queue| &queue.name);
+        let what = match self.kind {
+            FaultKind::Failure if self.detail_of(DetailKind::Exception).is_some() => {
+                format!("{} in {work} ({names})", affected("errors"))
+            }
+            FaultKind::Failure => format!("{} in {work}", affected("errors")),
+            FaultKind::Delay => format!("{work} slow ({})", self.durations()),
+            FaultKind::Refusals => format!("{} in {work} (status {names})", affected("refused")),
+            FaultKind::Wait => {
+                format!("messages{} wait long for it", queue.map_or_else(String::new, |name| format!(" in {name}")))
+            }
+            FaultKind::Missing if self.detail_of(DetailKind::MissingLines).is_some() => {
+                let first = self
+                    .detail
+                    .iter()
+                    .flat_map(|detail| &detail.names)
+                    .next()
+                    .map_or("", |line| line.lines().next().unwrap_or(""));
+                format!("{work} stopped logging \"{first}\"")
+            }
+            FaultKind::Missing => format!("{work} skips {names}"),
+            FaultKind::Silence => {
+                let handled = queue.map_or_else(|| "no requests".to_owned(), |name| format!("no messages from {name}"));
+                let sent =
+                    self.detail_of(DetailKind::Sent).map_or_else(String::new, |_| format!("; {value} sent to it"));
+                format!("{handled} handled{sent}")
+            }
+            FaultKind::Traffic => {
+                let per_minute = |spans: u64, time: model::TimeRange| {
+                    spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
+                };
+                let (now, before) =
+                    (per_minute(during.affected, self.counted), per_minute(self.before.affected, self.baseline));
+                format!("traffic fell to {now:.1} requests a minute, was {before:.1}")
+            }
+            FaultKind::Backlog => format!("{value} messages waiting in {names}"),
+            FaultKind::Down => format!("{names} cannot be scraped"),
+            FaultKind::Cpu => format!("CPU at {} of its limit in {names}", percent(value)),
+            FaultKind::Memory => format!("memory at {} of its limit in {names}", percent(value)),
+        };
+        format!("{}: {what}", self.service)
+    }
+
+    fn work(&self) -> String {
+        let work = match (&self.caller, &self.called, self.detail_of(DetailKind::Callees)) {
+            (Some(caller), ..) => format!("calls from {}", caller.name),
+            (_, Some(called), _) => format!("calls to {}", called.name),
+            (.., Some(callees)) => format!("calls to {}", listed(&callees.names)),
+            _ if self.operations.is_empty() => "requests".to_owned(),
+            _ => listed(&self.operations),
+        };
+        self.only.as_ref().map_or(work.clone(), |only| format!("{work} for {}={}", only.field, only.value))
+    }
+
+    /// The 95th percentile, unless it has grown little and the median more. If neither has grown, the count of slow spans.
+    fn durations(&self) -> String {
+        let (during, before) = (&self.during.figures, &self.before.figures);
+        let growth =
+            |(now, then): (Option<i64>, Option<i64>)| now.unwrap_or(0) as f64 / then.unwrap_or(i64::MAX).max(1) as f64;
+        let (median, tail) = ((during.p50_nanos, before.p50_nanos), (during.p95_nanos, before.p95_nanos));
+        let (name, (now, then)) =
+            if growth(median) > growth(tail) && growth(tail) < 3.0 { ("p50", median) } else { ("p95", tail) };
+        if let Some(slow) = self.slow_nanos.filter(|_| growth((now, then)) < GROWTH_MIN && then.is_some()) {
+            return format!("{} of {} took {} or more", self.during.affected, during.requests, Amount::of_nanos(slow));
+        }
+        let was = then.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
+        format!("{name} {}{was}", duration(now.unwrap_or(0)))
+    }
+}
+
+fn listed(names: &[Box<str>]) -> String {
+    let shown = names.iter().take(NAMES_MAX).map(|name| &**name).collect::<Vec<_>>().join(", ");
+    if names.len() > NAMES_MAX { format!("{shown} and others") } else { shown }
+}
+
+fn percent(share: f64) -> String {
+    if share < 0.1 { format!("{:.1}%", share * 100.0) } else { format!("{:.0}%", share * 100.0) }
+}
+
+/// To three significant digits.
+fn duration(nanos: i64) -> Amount {
+    let unit = 10i64.pow(nanos.checked_ilog10().unwrap_or(0).saturating_sub(2));
+    Amount::of_nanos(nanos.saturating_add(unit / 2) / unit * unit)
+}

@@ -1,0 +1,530 @@
+//! Joins findings that begin together on one path into an incident with one suspect, and ranks incidents by their harm.
+//!
+//! Findings are on one path if they hit the same sampled traces. In those traces the cause comes first: a service logs its error
+//! before its caller fails, and is slow before its caller gives up. Findings without traces are related by their services.
+//!
+//! Start at [`incidents`].
+
+use crate::fault::{DetailKind, Fault, FaultKind};
+use crate::messages::NewPattern;
+use crate::operations::Operation;
+use crate::readings::FULL_SHARE;
+use crate::sample::{Sample, SampledSpan};
+use basics::{TextHash, Timestamp};
+use model::TimeRange;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::time::Duration;
+
+/// Findings begin together if they are at most this far apart. Rare requests and metrics show trouble late.
+/// A shorter time splits one outage into several incidents. A longer one hides a second fault inside the first.
+const TOGETHER: Duration = Duration::from_secs(150);
+/// A failure is critical when it affects at least this share of the spans. Below that it is a warning.
+const CRITICAL_SHARE: f64 = 0.05;
+/// Full CPU alone is worth a notification after this long: a process may need all of it to start.
+const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
+
+/// Findings with one cause.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Incident {
+    /// Its findings carry it. It lasts if the incident is tracked.
+    pub id: String,
+    /// The suspect.
+    pub service: Box<str>,
+    /// Set when environments are examined apart.
+    pub environment: Option<model::Environment>,
+    /// That of its worst finding.
+    pub severity: Severity,
+    /// The headline of its first finding.
+    pub title: String,
+    /// The id of that finding, which is the nearest to the cause.
+    pub finding: String,
+    /// When its earliest finding began.
+    pub since: Timestamp,
+    /// When the last one ended; `None` while any continues.
+    pub until: Option<Timestamp>,
+    /// The other services that suffer from it.
+    pub affects: Vec<Box<str>>,
+}
+
+/// How urgent a finding is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// It is shown, and nobody is notified.
+    Info,
+    /// Users may notice it.
+    Warning,
+    /// Work fails or is not done.
+    Critical,
+}
+
+impl Severity {
+    /// All of them. Their indexes here are stored.
+    pub const ALL: [Severity; 3] = [Severity::Info, Severity::Warning, Severity::Critical];
+
+    /// The name in API responses and labels.
+    pub fn name(self) -> &'static str {
+        match self {
+            Severity::Info => "info",
+            Severity::Warning => "warning",
+            Severity::Critical => "critical",
+        }
+    }
+}
+
+/// A finding of either kind.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Finding {
+    /// About spans or metrics.
+    Fault(Box<Fault>),
+    /// About log records.
+    Pattern(Box<NewPattern>),
+}
+
+/// A finding, with what relates it to others.
+#[derive(Debug)]
+pub(super) struct Found {
+    pub(super) finding: Finding,
+    /// The sampled traces that it hits, each with the earliest time at which it shows there.
+    hits: HashMap<u64, i64, TextHash>,
+}
+
+pub(super) fn begin_together(one: Timestamp, other: Timestamp) -> bool {
+    one.since(other).max(other.since(one)) <= TOGETHER
+}
+
+impl From<Finding> for Found {
+    fn from(finding: Finding) -> Found {
+        Found { finding, hits: HashMap::default() }
+    }
+}
+
+impl From<Fault> for Found {
+    fn from(fault: Fault) -> Found {
+        Finding::Fault(Box::new(fault)).into()
+    }
+}
+
+impl Found {
+    /// A finding with its traces, each with a time at which it shows there.
+    pub(super) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
+        let mut found = Found::from(finding);
+        hits.for_each(|(trace, time)| {
+            _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time)
+        });
+        found
+    }
+
+    /// A fault with its bad spans. A failure shows at the end of its span, and a delay as soon as the span is slow.
+    pub(super) fn of_spans(
+        fault: Fault,
+        sample: &Sample,
+        operations: &BTreeSet<Operation>,
+        is_bad: &dyn Fn(usize) -> bool,
+    ) -> Found {
+        let slow = fault.slow_nanos.filter(|_| fault.kind == FaultKind::Delay);
+        let spans = operations.iter().flat_map(|operation| sample.spans_of(operation, fault.counted));
+        let hit = |span: &SampledSpan| (span.trace(), slow.map_or(span.end(), |slow| span.start.saturating_add(slow)));
+        let hits: Vec<(u64, i64)> = spans.filter(|at| is_bad(**at)).map(|at| hit(&sample.spans[*at])).collect();
+        Found::hitting(Finding::Fault(Box::new(fault)), hits.into_iter())
+    }
+
+    /// A fault that shows at the end of these requests.
+    pub(super) fn of_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> Found {
+        Found::hitting(Finding::Fault(Box::new(fault)), requests.map(|span| (span.trace(), span.end())))
+    }
+
+    /// A pattern with the keys of its shapes.
+    pub(super) fn of_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> Found {
+        let (times, service) = (pattern.counted, pattern.service.clone());
+        let own = sample.lines.iter().filter(|line| {
+            line.trouble.is_some_and(|shape| shapes.contains(&shape)) && times.contains(Timestamp(line.time))
+        });
+        let spans = own.filter_map(|line| Some((sample.span_with(line.span_key)?, line.time)));
+        let hits = spans
+            .filter(|(at, _)| sample.operation(*at).service == service)
+            .map(|(at, time)| (sample.spans[at].trace(), time));
+        Found::hitting(Finding::Pattern(Box::new(pattern)), hits)
+    }
+
+    /// Whether it shows in a sampled trace.
+    pub(super) fn hits_trace(&self, trace: u64) -> bool {
+        self.hits.contains_key(&trace)
+    }
+
+    /// Another finding that hits the same traces.
+    pub(super) fn with(self, finding: Finding) -> Found {
+        Found { finding, ..self }
+    }
+
+    pub(super) fn fault(&self) -> Option<&Fault> {
+        self.finding.fault()
+    }
+
+    pub(super) fn pattern(&self) -> Option<&NewPattern> {
+        match &self.finding {
+            Finding::Fault(_) => None,
+            Finding::Pattern(pattern) => Some(pattern),
+        }
+    }
+
+    fn kind(&self) -> Option<FaultKind> {
+        self.fault().map(|fault| fault.kind)
+    }
+
+    fn is_saturation(&self) -> bool {
+        matches!(self.kind(), Some(FaultKind::Cpu | FaultKind::Memory))
+    }
+
+    /// Whether it may be the reason for another finding.
+    fn explains(&self, other: &Found) -> bool {
+        let (own, others) = (&self.finding, &other.finding);
+        // A cause must overlap its effect, or end shortly before the effect begins.
+        let overlap = !own.times().intersect(others.times()).is_empty()
+            || own.until().is_some_and(|until| begin_together(until, others.since()));
+        // The two must also begin together, except that memory fills long before anything fails. High CPU or memory use
+        // is always treated as a cause, never as an effect.
+        if !overlap
+            || !(begin_together(own.since(), others.since()) || self.kind() == Some(FaultKind::Memory))
+            || other.is_saturation()
+        {
+            return false;
+        }
+        let is_same_service = own.service() == others.service();
+        let passes_on =
+            self.fault().is_some_and(|fault| fault.passed_on_by.iter().any(|service| **service == *others.service()));
+        // The pair is (cause, effect), and `None` is a log pattern. The first matching arm decides. Findings from
+        // metrics and findings of absent work have no traces, so the rules for their kinds come before the comparison
+        // of traces.
+        match (self.kind(), other.kind()) {
+            // A saturated or unreachable instance explains any trouble of its service. That includes the slow calls
+            // that the service makes, although their findings may blame the callees.
+            (Some(FaultKind::Cpu | FaultKind::Memory | FaultKind::Down), _) => {
+                is_same_service
+                    || other
+                        .fault()
+                        .is_some_and(|fault| fault.kind == FaultKind::Delay && fault.reporter() == own.service())
+            }
+            // A drop in traffic causes nothing, and trouble in spans or logs does not explain a failed scrape.
+            (Some(FaultKind::Traffic), _) | (_, Some(FaultKind::Down)) => false,
+            // A backlog is named after its consumer group or queue, which may differ from the name of the service.
+            (Some(FaultKind::Silence), Some(FaultKind::Backlog)) => {
+                is_same_service || reads_queue_of(self.fault(), other.fault())
+            }
+            // A consumer that has resumed was only late, and the wait of its messages already reports that.
+            (Some(FaultKind::Wait), Some(FaultKind::Silence)) => is_same_service && others.until().is_some(),
+            (_, Some(FaultKind::Backlog)) => is_same_service || reads_queue_of(self.fault(), other.fault()),
+            // A backlog is an effect rather than a cause. A silence explains no fault other than a backlog.
+            (Some(FaultKind::Backlog), _) | (Some(FaultKind::Silence), Some(_)) => false,
+            (Some(FaultKind::Silence), None) => is_same_service,
+            // Calls that get no response are already attributed to the callee. Its silence is the same outage.
+            (_, Some(FaultKind::Silence)) => {
+                is_same_service && self.fault().is_some_and(|fault| fault.caller.is_some())
+            }
+            // An explained drop in traffic is left out, so a merely informational finding would hide a warning.
+            (Some(FaultKind::Missing), Some(FaultKind::Traffic)) => false,
+            (Some(_), Some(FaultKind::Traffic)) => is_same_service || passes_on,
+            // A warning may be logged in any request, for any reason. Sharing traces with a finding does not make it
+            // the cause, unless that finding is only a missing step.
+            (None, _) if own.severity() == Severity::Info && other.kind() != Some(FaultKind::Missing) => false,
+            // Without traces to compare, a fault explains the log patterns of its own service, and the findings of the
+            // callers that it affects. A caller's finding about one of its own dependencies has another cause.
+            _ if self.hits.is_empty() || other.hits.is_empty() => {
+                (passes_on && other.fault().is_none_or(|fault| fault.called.is_none()))
+                    || (is_same_service && self.kind().is_some() && other.kind().is_none())
+            }
+            _ => {
+                // The cause must show in at least half of the effect's traces, and come first in most of those. Within
+                // one service the order is not tested, so two findings there may explain each other.
+                let shared = other.hits.iter().filter_map(|(trace, time)| Some((self.hits.get(trace)?, time)));
+                let (count, earlier) = shared
+                    .fold((0, 0), |(count, earlier), (own, others)| (count + 1, earlier + usize::from(own <= others)));
+                count * 2 >= other.hits.len() && (earlier * 2 > count || is_same_service)
+            }
+        }
+    }
+
+    /// Whether it may accompany any fault, as the line that a framework logs for each failed request does.
+    fn is_symptom(&self) -> bool {
+        matches!(self.kind(), None | Some(FaultKind::Missing))
+    }
+
+    /// Whether two findings are one incident.
+    fn is_with(&self, other: &Found) -> bool {
+        // Two findings may share a cause although neither explains the other: a fault and its part for one attribute
+        // value, several callers of one dependency, or one service as seen by different callers.
+        let is_same_place = self.fault().zip(other.fault()).is_some_and(|(own, others)| {
+            let is_same_callee = own.called.is_some() && own.called == others.called && own.service != others.service;
+            let is_same_service = own.service == others.service && (own.caller.is_some() || others.caller.is_some());
+            own.refines(others)
+                || others.refines(own)
+                || (own.kind == others.kind && (is_same_callee || is_same_service))
+        });
+        self.explains(other)
+            || other.explains(self)
+            || (is_same_place && begin_together(self.finding.since(), other.finding.since()))
+    }
+}
+
+/// Whether a consumer reads the queue of a backlog. Spans name it with its broker.
+fn reads_queue_of(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
+    let [read, full] = [consumer, backlog].map(|fault| fault.and_then(|fault| fault.called.as_ref()));
+    read.zip(full)
+        .is_some_and(|(read, full)| read.kind == full.kind && read.name.rsplit('/').next() == Some(&full.name))
+}
+
+/// Joins findings into incidents, the most harmful first. The findings come in the same order, the cause of each first.
+///
+/// A finding keeps the incident that it has. Consequences that say nothing new are left out.
+pub(super) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> {
+    let mut groups: Vec<Vec<Found>> = Vec::new();
+    // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
+    // each class, tracked findings come first, so that new findings meet the incidents that already exist.
+    found.sort_by_key(|one| (one.is_symptom(), one.finding.incident().is_empty()));
+    for one in found {
+        let group = joined(one, &mut groups);
+        groups.push(group);
+    }
+    // Tracked incidents must keep their ids, so they come first. Only a new incident gets a suffix.
+    groups.sort_by_key(|group| tracked_in(group).is_none());
+    let mut all: Vec<(Incident, Vec<Finding>)> = Vec::new();
+    for group in groups {
+        let (mut incident, findings) = incident(group);
+        // Two faults of a service may begin in one second.
+        let namesakes = all.iter().filter(|(known, _)| known.id.starts_with(&incident.id)).count();
+        incident.id += &if namesakes > 0 && findings.iter().all(|one| one.incident().is_empty()) {
+            format!("-{}", namesakes + 1)
+        } else {
+            String::new()
+        };
+        all.push((incident, findings));
+    }
+    // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
+    let harm = |findings: &[Finding]| findings.iter().map(Finding::harm).sum::<f64>();
+    let urgency = |incident: &Incident| (incident.until.is_some(), incident.severity != Severity::Critical);
+    all.sort_by(|(one, own), (other, others)| {
+        urgency(one).cmp(&urgency(other)).then(harm(others).total_cmp(&harm(own))).then(one.id.cmp(&other.id))
+    });
+    all
+}
+
+fn tracked_in(group: &[Found]) -> Option<&str> {
+    group.iter().map(|one| one.finding.incident()).find(|id| !id.is_empty())
+}
+
+/// Joins a finding with the groups that it belongs to, which are taken out. A symptom does not join two faults: it goes to the
+/// one that has most of its traces.
+fn joined(one: Found, groups: &mut Vec<Vec<Found>>) -> Vec<Found> {
+    let has_fault = |group: &[Found]| group.iter().any(|member| !member.is_symptom());
+    let shared = |group: &[Found]| {
+        one.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
+    };
+    // The order decides where a symptom goes, because it joins only the first matching group that has a fault. Its own
+    // tracked incident is tried first, then the groups that share the most traces with it.
+    groups.sort_by_cached_key(|group| {
+        (tracked_in(group) != Some(one.finding.incident()), std::cmp::Reverse(shared(group)))
+    });
+    let mut group = vec![one];
+    for other in std::mem::take(groups) {
+        let is_one = match (tracked_in(&group), tracked_in(&other)) {
+            // Tracked incidents are never merged or split: each is an alert that receivers already know by its id.
+            (Some(own), Some(others)) => own == others,
+            // A framework logs the same line for every failed request. If that line could link two faults, one outage
+            // would absorb all the others, and they would never be notified.
+            _ if group[0].is_symptom() && has_fault(&group) && has_fault(&other) => false,
+            _ => other.iter().any(|known| known.is_with(&group[0])),
+        };
+        if is_one { group.extend(other) } else { groups.push(other) }
+    }
+    group
+}
+
+fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
+    let id = tracked_in(&group).map(str::to_owned);
+    // Two findings that explain each other are both still candidates for the cause. When suspects are ranked, only a
+    // cause in another service or a saturated resource counts against a finding.
+    let is_explained = |one: &Found, is_elsewhere: bool| {
+        let is_far = |other: &Found| other.finding.service() != one.finding.service() || other.is_saturation();
+        group.iter().any(|other| {
+            !std::ptr::eq(one, other) && (!is_elsewhere || is_far(other)) && other.explains(one) && !one.explains(other)
+        })
+    };
+    // Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
+    // other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
+    let telling = |one: &Found| match one.kind() {
+        Some(FaultKind::Cpu | FaultKind::Memory) => 0,
+        Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
+        Some(FaultKind::Missing) => 3,
+        None => 2,
+        Some(_) => 1,
+    };
+    // Find the consequences that add nothing to their cause.
+    let is_redundant = |one: &Found| match one.kind() {
+        // A tracked finding stays in the result until its recovery is seen.
+        _ if !one.finding.incident().is_empty() => false,
+        Some(FaultKind::Missing) => {
+            // Work that fails or is slow logs other lines than it did.
+            let is_of_lines = one.fault().is_some_and(|fault| fault.detail_of(DetailKind::MissingLines).is_some());
+            let is_troubled = |other: &Found| {
+                matches!(other.kind(), Some(FaultKind::Failure | FaultKind::Delay))
+                    && other.finding.service() == one.finding.service()
+            };
+            is_explained(one, true) || (is_of_lines && group.iter().any(is_troubled))
+        }
+        Some(FaultKind::Silence | FaultKind::Traffic) => {
+            is_explained(one, false) && group.iter().all(|other| other.kind() != Some(FaultKind::Down))
+        }
+        _ => false,
+    };
+    // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
+    let ranks: Vec<_> = group.iter().map(|one| (is_redundant(one), is_explained(one, true), telling(one))).collect();
+    let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, one)| (rank, one.finding)).collect();
+    ranked.sort_by(|(one, own), (other, others)| one.cmp(other).then(others.harm().total_cmp(&own.harm())));
+    let service = Box::<str>::from(ranked[0].1.service());
+    // The affected services are collected before redundant findings are removed, so that theirs are still named.
+    let mut affects: Vec<Box<str>> = Vec::new();
+    for (_, finding) in &ranked {
+        let passed_on_by = finding.fault().into_iter().flat_map(|fault| &fault.passed_on_by).map(|name| &**name);
+        for name in [finding.service()].into_iter().chain(passed_on_by) {
+            if *name != *service && !affects.iter().any(|known| **known == *name) {
+                affects.push(name.into());
+            }
+        }
+    }
+    // The first finding gives the incident its title, so it is kept even if it is redundant.
+    let kept = ranked.into_iter().enumerate().filter(|(place, ((is_redundant, ..), _))| *place == 0 || !is_redundant);
+    let mut findings: Vec<Finding> = kept.map(|(_, (_, finding))| finding).collect();
+    // The sort is stable: the suspect's findings move to the front, and the cause stays first.
+    findings.sort_by_key(|finding| *finding.service() != *service);
+    let since = findings.iter().map(Finding::since).min().unwrap_or(Timestamp::MIN);
+    let id = id.unwrap_or_else(|| format!("{service}-{}", since.0.div_euclid(1_000_000_000)));
+    let incident = Incident {
+        severity: findings.iter().map(Finding::severity).max().unwrap_or(Severity::Info),
+        title: findings[0].headline(),
+        finding: findings[0].id().to_owned(),
+        until: findings.iter().map(Finding::until).collect::<Option<Vec<_>>>().and_then(|ends| ends.into_iter().max()),
+        id,
+        service,
+        environment: None,
+        since,
+        affects,
+    };
+    (incident, findings)
+}
+
+impl Finding {
+    /// Its fault, if it is one.
+    pub fn fault(&self) -> Option<&Fault> {
+        match self {
+            Finding::Fault(fault) => Some(fault),
+            Finding::Pattern(_) => None,
+        }
+    }
+
+    /// Its id, its incident's id and its end.
+    pub(super) fn state(&mut self) -> (&mut String, &mut String, &mut Option<Timestamp>) {
+        match self {
+            Finding::Fault(fault) => (&mut fault.id, &mut fault.incident, &mut fault.until),
+            Finding::Pattern(pattern) => (&mut pattern.id, &mut pattern.incident, &mut pattern.until),
+        }
+    }
+
+    fn facts(&self) -> (&str, &str, &str, Timestamp, Option<Timestamp>) {
+        match self {
+            Finding::Fault(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
+            Finding::Pattern(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
+        }
+    }
+
+    /// Names it without its times.
+    pub fn id(&self) -> &str {
+        self.facts().0
+    }
+
+    /// The id of its incident.
+    pub fn incident(&self) -> &str {
+        self.facts().1
+    }
+
+    /// The service that it blames.
+    pub fn service(&self) -> &str {
+        self.facts().2
+    }
+
+    /// When it began.
+    pub fn since(&self) -> Timestamp {
+        self.facts().3
+    }
+
+    /// When it ended; `None` while it continues.
+    pub fn until(&self) -> Option<Timestamp> {
+        self.facts().4
+    }
+
+    pub(super) fn times(&self) -> TimeRange {
+        TimeRange {
+            start: self.since(),
+            end: self.until().map_or(Timestamp::MAX, |last| Timestamp(last.0.saturating_add(1))),
+        }
+    }
+
+    /// How urgent it is by itself.
+    pub fn severity(&self) -> Severity {
+        let fault = match self {
+            Finding::Pattern(pattern) => return if pattern.is_error { Severity::Warning } else { Severity::Info },
+            Finding::Fault(fault) => fault,
+        };
+        let value = fault.detail.as_ref().map_or(0.0, |detail| detail.value);
+        match fault.kind {
+            FaultKind::Failure
+                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.figures.requests as f64 =>
+            {
+                Severity::Critical
+            }
+            FaultKind::Silence | FaultKind::Backlog | FaultKind::Down => Severity::Critical,
+            // Any deployment or feature flag changes what requests do.
+            FaultKind::Missing => Severity::Info,
+            FaultKind::Cpu if value < FULL_SHARE || fault.counted.end.since(fault.since) < CPU_LASTS => Severity::Info,
+            FaultKind::Failure
+            | FaultKind::Delay
+            | FaultKind::Refusals
+            | FaultKind::Wait
+            | FaultKind::Traffic
+            | FaultKind::Cpu
+            | FaultKind::Memory => Severity::Warning,
+        }
+    }
+
+    /// Roughly, the number of failed requests that would be as bad. A request that takes a second longer counts as one.
+    fn harm(&self) -> f64 {
+        let fault = match self {
+            Finding::Pattern(pattern) => return pattern.records as f64 * if pattern.is_error { 1.0 } else { 0.1 },
+            Finding::Fault(fault) => fault,
+        };
+        let (during, before) = (&fault.during, &fault.before);
+        let spans = during.figures.requests as f64;
+        // Only the excess over the baseline is harm: affected spans beyond the usual share, or requests that are
+        // missing from the usual rate.
+        let additional =
+            (during.affected as f64 - spans * before.affected as f64 / before.figures.requests.max(1) as f64).max(0.0);
+        let seconds = |range: TimeRange| range.end.since(range.start).as_secs_f64().max(1.0);
+        let lost = (before.figures.requests as f64 / seconds(fault.baseline) * seconds(fault.counted) - spans).max(0.0);
+        let (value, usual) = fault.detail.as_ref().map_or((0.0, 0.0), |detail| (detail.value, detail.before));
+        match fault.kind {
+            FaultKind::Failure => additional,
+            FaultKind::Delay => {
+                // The bounds keep a small delay from counting as nothing, and a long timeout from outweighing more than
+                // three failures.
+                let added = during.figures.p95_nanos.unwrap_or(0) - before.figures.p95_nanos.unwrap_or(0);
+                additional * (added as f64 / 1e9).clamp(0.01, 3.0)
+            }
+            FaultKind::Refusals => additional / 2.0,
+            FaultKind::Wait => spans / 2.0,
+            FaultKind::Missing => spans * (usual - value) / 2.0,
+            FaultKind::Silence => lost,
+            FaultKind::Traffic => lost / 10.0,
+            FaultKind::Backlog => value,
+            // A target may send no spans at all, so each minute counts as at least ten requests.
+            FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(seconds(fault.counted) / 6.0),
+        }
+    }
+}

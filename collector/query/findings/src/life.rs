@@ -1,0 +1,204 @@
+//! The life of an incident: it opens when two looks in a row have seen it, and closes when all its findings have recovered.
+//!
+//! Always true:
+//! - a result that was cut short changes nothing in the environments that it has not finished;
+//! - trouble that comes back soon opens the same incident again, which then needs a longer calm to close.
+//!
+//! Start at [`Watcher::advance`].
+
+use crate::FindingsResult;
+use crate::by_environment::unmarked_id;
+use crate::fault::FaultKind;
+use crate::incidents::{Finding, Incident, Severity};
+use crate::stops::SILENCE_MIN;
+use crate::tracked::TrackedIncident;
+use basics::Timestamp;
+use model::Environment;
+use std::time::Duration;
+
+/// Trouble that comes back within this time is the same incident.
+/// With a shorter time, a flapping fault would open a new incident each time, and never need the longer calm.
+const RECURRENCE: Duration = Duration::from_secs(30 * 60);
+/// Closed incidents are kept this long: longer than findings look back, so that a dismissed one is not found again.
+const CLOSED_KEPT: Duration = Duration::from_secs(48 * 3_600);
+/// Most open incidents of a tenant. A further one closes the oldest, but not one of production for one elsewhere.
+const OPEN_MAX: usize = 100;
+/// A sender whose spans have come late must be silent this many times as long.
+/// The factor applies to the earlier false silence, from its start until its incident closed.
+const LATE_TIMES: u32 = 3;
+/// Most closed incidents of a tenant; the oldest are forgotten.
+const CLOSED_MAX: usize = 100;
+/// Most findings of an incident that are tracked.
+const FINDINGS_MAX: usize = 8;
+
+/// Remembers what the last look at a tenant has seen.
+#[derive(Debug, Default)]
+pub struct Watcher {
+    /// The findings of incidents that are not open yet.
+    pending: Vec<(Option<Environment>, Finding)>,
+}
+
+impl Watcher {
+    /// Whether an incident waits for a second look.
+    pub fn is_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// The incidents of a tenant after a look at `now`, which has been given `tracked` and a [`Watch`](super::Watch).
+    pub fn advance(
+        &mut self,
+        tracked: &[TrackedIncident],
+        result: &FindingsResult,
+        now: Timestamp,
+    ) -> Vec<TrackedIncident> {
+        let mut all = tracked.to_vec();
+        if !result.is_usable() && result.finished.is_empty() {
+            return all;
+        }
+        let pending = std::mem::take(&mut self.pending);
+        let is_known = |incident: &&Incident| {
+            result.is_usable() || incident.environment.as_ref().is_some_and(|own| result.finished.contains(own))
+        };
+        // An incident that is reopened must not be closed again by its earlier, ended findings.
+        let (ended, ongoing): (Vec<&Incident>, Vec<&Incident>) =
+            result.incidents.iter().filter(is_known).partition(|one| one.until.is_some());
+        for incident in ended.into_iter().chain(ongoing) {
+            let mut findings = result.findings_of(incident);
+            findings.retain(|one| one.id() == incident.finding || is_tracked(one));
+            findings.truncate(FINDINGS_MAX);
+            // The example record is not part of the stored form. Each check fetches it again.
+            for finding in &mut findings {
+                if let Finding::Pattern(pattern) = finding {
+                    pattern.record = None;
+                }
+            }
+            let is_urgent = findings.iter().any(|one| is_urgent(one) && !may_be_late(one, &all, now));
+            let mut seen = pending.iter().filter(|(environment, _)| *environment == incident.environment);
+            let place = all.iter().position(|known| known.id == incident.id);
+            // An open incident is updated. Any other needs two consecutive checks, so that a blip or a late export
+            // notifies no one.
+            if let Some(open) = place.map(|place| &mut all[place]).filter(|known| known.closed.is_none()) {
+                open.update(findings, now);
+            } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|one| confirms(one, seen))) {
+                open(&mut all, incident, findings, now);
+            } else if is_urgent {
+                self.pending.extend(findings.into_iter().map(|one| (incident.environment.clone(), one)));
+            }
+        }
+        all.retain(|known| known.closed.is_none_or(|closed| now.since(closed) < CLOSED_KEPT));
+        let closed = all.iter().filter(|known| known.closed.is_some()).count();
+        all.extract_if(.., |known| known.closed.is_some()).take(closed.saturating_sub(CLOSED_MAX)).for_each(drop);
+        all
+    }
+}
+
+/// Warnings and missing steps that only accompany an incident do not keep it open.
+fn is_tracked(finding: &Finding) -> bool {
+    finding.severity() > Severity::Info || finding.fault().is_some_and(|fault| fault.kind == FaultKind::Cpu)
+}
+
+fn is_urgent(finding: &Finding) -> bool {
+    finding.until().is_none() && finding.severity() > Severity::Info
+}
+
+/// A sender whose spans always come late seems silent at each look, but each time since another moment.
+fn confirms(finding: &Finding, seen: &Finding) -> bool {
+    let is_silence = finding.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
+    is_urgent(finding) && finding.is_same_as(seen) && (!is_silence || finding.since() == seen.since())
+}
+
+/// Whether a silence is like an earlier one that turned out to be none, because the sender delivers in batches.
+fn may_be_late(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bool {
+    // Late spans fill the gap afterwards, so the earlier silence has ended up shorter than any that is reported.
+    let was_late = |old: &Finding, closed: Timestamp| {
+        let is_filled = old.until().is_some_and(|until| until.since(old.since()) < SILENCE_MIN);
+        old.is_same_as(finding)
+            && is_filled
+            && now.since(finding.since()) < closed.since(old.since()).saturating_mul(LATE_TIMES)
+    };
+    finding.fault().is_some_and(|fault| fault.kind == FaultKind::Silence)
+        && all
+            .iter()
+            .any(|known| known.closed.is_some_and(|closed| known.findings.iter().any(|old| was_late(old, closed))))
+}
+
+fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<Finding>, now: Timestamp) {
+    if all.iter().filter(|known| known.closed.is_none()).count() >= OPEN_MAX {
+        let serves_users = |environment: &Option<Environment>| {
+            environment
+                .as_ref()
+                .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
+        };
+        // The list is in the order of opening and the first minimum wins. So this picks the oldest incident outside
+        // production, or else the oldest of all. It is dismissed, so that the next check does not reopen it.
+        let open = all.iter_mut().filter(|known| known.closed.is_none());
+        match open.min_by_key(|known| serves_users(&known.environment)) {
+            Some(oldest) if serves_users(&incident.environment) || !serves_users(&oldest.environment) => {
+                oldest.dismiss(now)
+            }
+            Some(_) | None => return,
+        }
+    }
+    // Trouble that returns has a new start, and may therefore have a new id. It is recognised by its findings, and
+    // takes over the earlier id.
+    let has_come_back = |known: &TrackedIncident| {
+        let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
+        known.id == incident.id
+            || (is_recent
+                && known.environment == incident.environment
+                && known.findings.iter().any(|old| findings.iter().any(|one| one.is_same_as(old))))
+    };
+    let earlier = all.iter().rposition(has_come_back).map(|place| all.remove(place));
+    let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
+    findings.iter_mut().for_each(|finding| finding.state().1.clone_from(&id));
+    let (service, severity) = (incident.service.clone(), incident.severity);
+    let recurrences = earlier.map_or(0, |earlier| earlier.recurrences.saturating_add(1));
+    all.push(TrackedIncident {
+        id,
+        service,
+        environment: incident.environment.clone(),
+        severity,
+        opened: now,
+        closed: None,
+        is_dismissed: false,
+        recurrences,
+        findings,
+    });
+}
+
+impl TrackedIncident {
+    /// Takes the current state of its findings. One that the result lacks stays as it was.
+    fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
+        let missing =
+            self.findings.iter().filter(|old| findings.iter().all(|one| unmarked_id(one) != unmarked_id(old)));
+        let missing: Vec<Finding> =
+            missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
+        // A value that sinks from alarming to notable has not recovered.
+        let was_urgent = |one: &Finding| {
+            self.findings
+                .iter()
+                .any(|old| unmarked_id(old) == unmarked_id(one) && old.until().is_none() && is_tracked(old))
+        };
+        let goes_on =
+            findings.iter().chain(&missing).any(|one| is_urgent(one) || (one.until().is_none() && was_urgent(one)));
+        let ongoing = findings.iter().filter(|one| one.until().is_none());
+        // The severity never falls while the incident is open, since each change is sent as a new alert.
+        self.severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
+        findings.extend(missing);
+        self.findings = findings;
+        if !goes_on {
+            self.close(now);
+        }
+    }
+
+    /// Closes it at a person's request. Its findings are not reported again unless they end and come back.
+    pub fn dismiss(&mut self, now: Timestamp) {
+        self.is_dismissed = true;
+        self.close(now);
+    }
+
+    fn close(&mut self, now: Timestamp) {
+        self.closed = Some(now);
+        self.findings.iter_mut().for_each(|finding| _ = finding.state().2.get_or_insert(now));
+    }
+}

@@ -1,0 +1,321 @@
+//! Exact figures of a fault's work before it, during it and after it.
+//!
+//! Always true: each figure is what a search with the fault's query finds in the time that the figure names.
+
+use crate::Inquiry;
+use crate::described::Evidence;
+use crate::episodes::Cell;
+use crate::fault::{DetailKind, Fault, FaultFigures, FaultKind};
+use basics::Timestamp;
+use executor::scanning::{
+    Accumulator, Held, Matches, ParallelAccumulator, Scan, Stop, SummarizedPiece, scan_all, scan_with_summaries,
+};
+use executor::{QueryError, QueryGuard};
+use insights::Requests;
+use insights::traffic::OperationTables;
+use model::{Field, RecordField, Signal, SpanStatus, TimeRange};
+use record_store::traffic::{Classes, Durations};
+use record_store::{RecordColumns, Snapshot, SpanCounts, TimeSlots};
+
+/// How many of the earliest times [`count_matches`] returns.
+const FIRST_TIMES: usize = 8;
+
+/// What was measured.
+#[derive(Debug, Clone)]
+pub(super) struct Measured {
+    pub(super) before: Side,
+    pub(super) during: Side,
+    pub(super) after: Side,
+    /// The times of `before` and of `during`.
+    pub(super) baseline: TimeRange,
+    pub(super) counted: TimeRange,
+    /// The end of `after`.
+    pub(super) end: Timestamp,
+}
+
+/// The spans of one side.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Side {
+    requests: Requests,
+    spans: u64,
+    failed: u64,
+    /// Those that took too long.
+    slow: u64,
+    /// Those that the fault's query finds.
+    affected: u64,
+    /// Those that failed for another reason, and so could not show the fault.
+    masked: u64,
+}
+
+/// Counts the work of a fault in `over`, of which `during` is its time. `None` when it could not all be counted.
+///
+/// The baseline is shortened where summaries cannot tell the work apart, and many spans would have to be read.
+pub(super) fn measure(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    fault: &Fault,
+    during: TimeRange,
+    mut over: TimeRange,
+) -> Result<Option<Measured>, QueryError> {
+    // Summaries count failures and durations, but know neither status codes nor exception types. Those faults need a
+    // second count with their own query, which reads spans.
+    let has_own_query = fault.kind == FaultKind::Refusals || fault.detail_of(DetailKind::Exception).is_some();
+    let all = inquiry.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
+    if has_own_query || !all.is_some_and(|tables| tables.can_answer()) {
+        let near = TimeRange {
+            start: during.start.saturating_sub(evidence.searched),
+            end: during.end.saturating_add(evidence.searched),
+        };
+        over = over.intersect(near);
+    }
+    let counting = Counting { during, slow_nanos: fault.slow_nanos, sides: Default::default() };
+    let mut count =
+        |query_text: &str| counting.clone().count(inquiry, evidence.spans, (fault.reporter(), query_text), over);
+    let Some(mut sides) = count(&fault.all_query)? else { return Ok(None) };
+    let Some(matching) = (if has_own_query { count(&fault.query)? } else { Some(Default::default()) }) else {
+        return Ok(None);
+    };
+    for (side, matching) in sides.iter_mut().zip(matching) {
+        side.affected = match fault.kind {
+            _ if has_own_query => matching.spans,
+            FaultKind::Failure => side.failed,
+            FaultKind::Delay => side.slow,
+            FaultKind::Refusals
+            | FaultKind::Wait
+            | FaultKind::Missing
+            | FaultKind::Silence
+            | FaultKind::Traffic
+            | FaultKind::Backlog
+            | FaultKind::Down
+            | FaultKind::Cpu
+            | FaultKind::Memory => side.spans,
+        };
+        // A request that fails for another reason may never reach the faulty step, so it is no evidence of recovery.
+        side.masked = side.failed.saturating_sub(if fault.kind == FaultKind::Failure { side.affected } else { 0 });
+        side.failed = if fault.kind == FaultKind::Failure { side.affected } else { side.failed };
+    }
+    let [before, within, after] = sides;
+    let baseline = TimeRange { start: over.start.min(during.start), end: during.start };
+    Ok(Some(Measured { before, during: within, after, baseline, counted: during, end: over.end }))
+}
+
+/// Gives a fault its figures, for its time within the examined time. `None` when they could not be counted.
+pub(super) fn counted(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    fault: Fault,
+) -> Result<Option<Fault>, QueryError> {
+    let window = inquiry.window();
+    let during = fault.times(window);
+    let measured = measure(inquiry, evidence, &fault, during, TimeRange { end: during.end, ..window })?;
+    Ok(measured.map(|measured| measured.of(fault)))
+}
+
+/// How many records of a query began in a range, and when the first few did. `None` when they could not all be counted.
+pub(super) fn count_matches(
+    inquiry: &mut Inquiry<'_>,
+    snapshot: &Snapshot,
+    query_text: &str,
+    range: TimeRange,
+) -> Result<Option<(u64, Vec<Timestamp>)>, QueryError> {
+    let Some(filter) = inquiry.parse(query_text, snapshot.signal()) else { return Ok(None) };
+    let scan = scan_all(snapshot, &filter, range, inquiry.guard, || Ok(Times::default()))?;
+    let mut first: Vec<Timestamp> =
+        scan.outputs.iter().flat_map(|times| &times.first).copied().map(Timestamp).collect();
+    first.sort_unstable();
+    first.truncate(FIRST_TIMES);
+    let count = scan.outputs.iter().map(|times| times.count).sum();
+    Ok(inquiry.count(scan.scanned, scan.cut_short, scan.work).then_some((count, first)))
+}
+
+impl Fault {
+    /// Its queries in the search language.
+    pub(super) fn record_queries(&mut self) -> impl Iterator<Item = &mut String> {
+        let detail = self.detail.as_mut().filter(|detail| detail.kind != DetailKind::Metric);
+        [&mut self.query, &mut self.all_query].into_iter().chain(detail.map(|detail| &mut detail.query))
+    }
+
+    /// Its time within a range.
+    pub(super) fn times(&self, range: TimeRange) -> TimeRange {
+        let end = self.until.map_or(range.end, |last| Timestamp(last.0.saturating_add(1))).min(range.end);
+        TimeRange { start: self.since.max(range.start).min(end), end }
+    }
+}
+
+impl Measured {
+    /// How many were affected before and after.
+    pub(super) fn outside(&self) -> Cell {
+        self.before.cell().and(self.after.cell())
+    }
+
+    /// Counts the time after the last affected span as part of the fault, which has not ended by `end`.
+    pub(super) fn extend_to(&mut self, end: Timestamp) {
+        self.during.absorb(&std::mem::take(&mut self.after));
+        self.counted.end = end;
+    }
+
+    /// A fault with these figures.
+    pub(super) fn of(&self, fault: Fault) -> Fault {
+        let (during, before) = (self.during.figures(), self.before.figures());
+        Fault { during, before, counted: self.counted, baseline: self.baseline, ..fault }
+    }
+}
+
+impl Side {
+    pub(super) fn cell(&self) -> Cell {
+        Cell { all: self.spans, bad: self.affected }
+    }
+
+    /// The spans that are evidence of a recovery, or against it.
+    pub(super) fn unmasked(&self) -> Cell {
+        Cell { all: (self.spans - self.masked).max(self.affected), bad: self.affected }
+    }
+
+    pub(super) fn figures(&self) -> FaultFigures {
+        let figures = insights::Figures { errors: self.failed, ..self.requests.figures() };
+        FaultFigures { figures, slow: self.slow, affected: self.affected }
+    }
+
+    fn absorb(&mut self, other: &Side) {
+        self.requests.and(&other.requests);
+        self.spans += other.spans;
+        self.failed += other.failed;
+        self.slow += other.slow;
+        self.affected += other.affected;
+        self.masked += other.masked;
+    }
+}
+
+/// Counts spans before, during and after a time.
+#[derive(Clone)]
+struct Counting {
+    during: TimeRange,
+    slow_nanos: Option<i64>,
+    sides: [Side; 3],
+}
+
+impl Counting {
+    /// Counts the spans of `service` that a query selects.
+    fn count(
+        mut self,
+        inquiry: &mut Inquiry<'_>,
+        spans: &Snapshot,
+        (service, query_text): (&str, &str),
+        over: TimeRange,
+    ) -> Result<Option<[Side; 3]>, QueryError> {
+        let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
+        let (guard, empty) = (inquiry.guard, self.clone());
+        let (mut tables, mut classes) = (OperationTables::new(filter.clone(), spans), Classes::default());
+        let mut scan = Scan::new(spans, filter, over.into(), guard)?;
+        let sides = TimeSlots::At(vec![self.during.start.0, self.during.end.0]);
+        let counts = scan.take_counts((&[Field::Record(RecordField::Status)], &sides, SpanCounts::Durations), guard);
+        for (columns, row, group) in counts.iter().flat_map(|(counts, _)| counts.groups()) {
+            let is_failed = columns.spans().is_some_and(|spans| spans.status(row) == SpanStatus::Error);
+            for slot in &group.slots {
+                let mut durations = Durations::default();
+                slot.durations.iter().for_each(|(nanos, spans)| _ = durations.add_many(*nanos, *spans));
+                self.add_all(slot.times.start, &durations, is_failed);
+            }
+        }
+        let counted = counts.map_or(0, |(counts, _)| counts.records());
+        // A summary can stand in for its spans only if they all lie on one side of the fault's start and end. Other
+        // pieces are read span by span, so that the counts equal those of a search.
+        let accept = |piece: &SummarizedPiece| {
+            let (times, shared) = (piece.times(), piece.times().intersect(self.during));
+            let is_on_one_side = shared == times || times.end <= self.during.start || times.start >= self.during.end;
+            let totals = if is_on_one_side { tables.read(piece, service, &mut classes, guard)? } else { None };
+            for (class, total) in totals.iter().flatten() {
+                self.add_all(times.start, &total.durations, classes[*class].is_error);
+            }
+            Ok(totals.is_some())
+        };
+        let scan = scan_with_summaries(scan, guard, accept, || Ok(empty.clone()))?;
+        for read in &scan.outputs {
+            self.sides.iter_mut().zip(read).for_each(|(own, other)| own.absorb(other));
+        }
+        Ok(inquiry.count(scan.scanned + counted, scan.cut_short, scan.work).then_some(self.sides))
+    }
+
+    fn side_at(&mut self, time: Timestamp) -> &mut Side {
+        &mut self.sides[usize::from(time >= self.during.start) + usize::from(time >= self.during.end)]
+    }
+
+    /// Counts spans that all began on the same side as `time`.
+    fn add_all(&mut self, time: Timestamp, durations: &Durations, are_failed: bool) {
+        let slow = self.slow_nanos.map_or(0, |slow| durations.count_from(slow));
+        let side = self.side_at(time);
+        side.spans += durations.count();
+        side.failed += durations.count() * u64::from(are_failed);
+        side.slow += slow;
+        side.requests.absorb(durations, are_failed);
+    }
+}
+
+impl ParallelAccumulator for Counting {
+    type Output = [Side; 3];
+
+    fn finish(self) -> [Side; 3] {
+        self.sides
+    }
+}
+
+impl Accumulator for Counting {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().times();
+        if let Some(spans) = columns.spans() {
+            spans.durations();
+            spans.statuses();
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let Some(spans) = columns.spans() else { return Ok(()) };
+        let (times, durations, slow_nanos) = (columns.batch().times(), spans.durations(), self.slow_nanos);
+        guard.spend(matches.count() * 4)?;
+        for row in matches.rows() {
+            let (nanos, is_failed) = (durations[row], spans.status(row) == SpanStatus::Error);
+            let side = self.side_at(Timestamp(times[row]));
+            side.spans += 1;
+            side.failed += u64::from(is_failed);
+            side.slow += u64::from(slow_nanos.is_some_and(|slow| nanos >= slow));
+            let more = side.requests.add(nanos, is_failed);
+            if more > 0 {
+                held.take(more)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Counts records, and keeps the earliest times.
+#[derive(Default)]
+struct Times {
+    count: u64,
+    first: Vec<i64>,
+}
+
+impl ParallelAccumulator for Times {
+    type Output = Times;
+
+    fn finish(self) -> Times {
+        self
+    }
+}
+
+impl Accumulator for Times {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().times();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let times = matches.columns().batch().times();
+        self.count += matches.count() as u64;
+        self.first.extend(matches.rows().map(|row| times[row]));
+        if self.first.len() > FIRST_TIMES {
+            self.first.select_nth_unstable(FIRST_TIMES);
+            self.first.truncate(FIRST_TIMES);
+        }
+        guard.spend(matches.count())
+    }
+}

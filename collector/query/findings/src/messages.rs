@@ -1,0 +1,360 @@
+//! Messages of level warn or above that were not there before, or were far fewer.
+//!
+//! Shapes are joined into patterns first, so that a message with a name in it is one finding.
+
+use crate::bursts::{Bursts, with_recurrences};
+use crate::episodes::{BAD_MIN, Cell, Episode, episodes, likelier, sum};
+use crate::incidents::Found;
+use crate::measured::count_matches;
+use crate::releases::Course;
+use crate::sample::{Sample, shape_key};
+use crate::shared::{SAMPLE_RECORDS, SharedValue, shared};
+use crate::{Inquiry, observations};
+use basics::Timestamp;
+use executor::QueryError;
+use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
+use insights::grid::CELLS;
+use insights::query_text::{of_service, of_texts, texts_of};
+use model::{Filter, Level, Record, Signal, TimeRange};
+use record_store::Snapshot;
+use std::collections::{BTreeMap, HashSet};
+use std::ops::Range;
+use std::time::Duration;
+use text_index::{PLACEHOLDER, Splitter};
+
+/// The log-likelihood ratio that an error needs if it was never seen before. Few patterns qualify, so few do by chance.
+const LIKELIER_NEW: f64 = 8.0;
+/// Most other patterns that a query excludes because they have all its words.
+const EXCLUDED_MAX: usize = 3;
+/// What is meant by trouble.
+const TROUBLE: &str = "level>=warn";
+/// The records that are looked at during an episode: of its pattern, and of the others of its service. Those of a rare
+/// pattern are each in another row group, which takes a millisecond to read.
+const DURING_RECORDS: usize = 100;
+/// A search for samples covers at most the time in which about this many records are logged, and twice that for the
+/// others of a service. Otherwise a search for something rare would read all records.
+const SEARCHED_RECORDS: u64 = 32_768;
+
+/// A pattern that is new.
+#[derive(Debug, Clone, PartialEq)]
+pub struct NewPattern {
+    /// Names it without its times.
+    pub id: String,
+    /// The id of its [`Incident`](super::Incident).
+    pub incident: String,
+    /// Its level is error or above.
+    pub is_error: bool,
+    /// The service that logs it.
+    pub service: Box<str>,
+    /// The pattern, with `<_>` for what varies in it.
+    pub pattern: Box<str>,
+    /// The pattern with the values that all of its records share, and `…` for the rest.
+    pub message: String,
+    /// Its newest record.
+    pub record: Option<Record>,
+    /// When its first record was.
+    pub since: Timestamp,
+    /// When its last one was; `None` while it continues.
+    pub until: Option<Timestamp>,
+    /// How many there were in `counted`.
+    pub records: u64,
+    /// Its time, as far as that is within the examined time.
+    pub counted: TimeRange,
+    /// How many there were in `baseline`.
+    pub before: u64,
+    /// A time before it.
+    pub baseline: TimeRange,
+    /// What they have in common, unlike others of the service.
+    pub shared: Vec<SharedValue>,
+    /// The query for its records.
+    pub query: String,
+}
+
+/// An episode of a pattern.
+struct Candidate<'a> {
+    service: &'a str,
+    pattern: &'a JoinedPattern,
+    /// All patterns of the service.
+    all: &'a [JoinedPattern],
+    episode: Episode,
+    bursts: Bursts,
+}
+
+/// The clearest new patterns.
+pub(super) fn new_patterns(
+    inquiry: &mut Inquiry<'_>,
+    logs: &Snapshot,
+    course: &Course,
+    traces: &Sample,
+) -> Result<Vec<Found>, QueryError> {
+    // Count warnings and errors by service and shape, and join similar shapes into patterns.
+    let Some(trouble) = inquiry.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
+    let (grid, logged) = (inquiry.grid, &course.logged);
+    let grouping =
+        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell_of(time), slots: &grid.slots(), only: None };
+    let scan = count_patterns(logs, &trouble, inquiry.window(), grouping, inquiry.guard)?;
+    if !inquiry.count(scan.scanned, scan.cut_short, scan.work) {
+        return Ok(Vec::new());
+    }
+    let mut by_service: BTreeMap<Box<str>, Vec<CountedPattern>> = BTreeMap::new();
+    for counted in scan.outputs {
+        let Some(service) = &counted.service else { continue };
+        by_service.entry(inquiry.names.label(service)).or_default().push(counted);
+    }
+    let joined = by_service.into_iter().map(|(service, shapes)| (service, join_patterns(shapes, inquiry.guard)));
+    let joined: Vec<(Box<str>, Vec<JoinedPattern>)> = joined.collect();
+    // A count is compared with elapsed time.
+    let weight = |(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight_of(cell) } else { 0 };
+    // Where only trouble is logged, a calm time has spans and no records.
+    let troubles: u64 = joined.iter().flat_map(|(_, all)| all).map(|pattern| pattern.all.count()).sum();
+    let watched = if troubles >= logged.records { &course.heard[..] } else { &logged.cells[..] };
+    let without_records: Vec<Cell> = watched.iter().enumerate().map(weight).map(|all| Cell { all, bad: 0 }).collect();
+    // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
+    // may keep.
+    let mut fresh: Vec<Candidate<'_>> = Vec::new();
+    for (service, all, pattern) in
+        joined.iter().flat_map(|(service, all)| all.iter().map(move |one| (service, all, one)))
+    {
+        if let Err(stop) = inquiry.guard.spend(pattern.all.cells.len() * CELLS) {
+            inquiry.count(0, Some(stop.cut_short()?), Default::default());
+            return Ok(Vec::new());
+        }
+        let mut cells = without_records.clone();
+        pattern.all.cells.iter().for_each(|times| cells[times.cell].bad += times.count);
+        let mut joined_until = 0;
+        for episode in episodes(&cells, inquiry.range_from(), LIKELIER_NEW) {
+            // A rare message may be absent from a short time by chance.
+            let before = sum(&cells[..episode.from]);
+            let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
+            if episode.from < joined_until || (!is_new && episode.likelier < inquiry.likelier_min) {
+                continue;
+            }
+            let (episode, bursts) = with_recurrences(episode, &cells, grid);
+            joined_until = episode.until;
+            // It may have ended in the range's first cell, and yet before the range.
+            if within(pattern, episode.from..episode.until).any(|times| times.last >= inquiry.request.range.start.0) {
+                fresh.push(Candidate { service, pattern, all, episode, bursts });
+            }
+        }
+    }
+    // Records are read only for the clearest episodes, and each search is limited to a time that depends on the log
+    // rate.
+    fresh.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    inquiry.limit(&mut fresh);
+    let cell_width = grid.time_of(1).since(grid.time_of(0));
+    let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
+    let searched = Duration::try_from_secs_f64(busy_seconds * SEARCHED_RECORDS as f64 / logged.records as f64);
+    let searched = searched.ok().filter(|_| logged.records > SEARCHED_RECORDS).unwrap_or(Duration::MAX);
+    let mut found: Vec<Found> = Vec::new();
+    for candidate in fresh {
+        let Some(pattern) = described(inquiry, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
+        // Patterns that differ only far into a stack trace have one query.
+        let is_copy =
+            |known: &NewPattern| known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty();
+        if !found.iter().filter_map(Found::pattern).any(is_copy) {
+            let shapes = candidate.pattern.shapes.iter().map(|(shape, _)| shape_key(shape)).collect();
+            found.push(Found::of_lines(pattern, traces, &shapes));
+        }
+    }
+    Ok(found)
+}
+
+/// Where samples come from.
+#[derive(Clone, Copy)]
+struct SampledLogs<'a> {
+    snapshot: &'a Snapshot,
+    /// The time in which [`SEARCHED_RECORDS`] are logged.
+    searched: Duration,
+}
+
+/// `None` if its records are too few observations, or could not be counted.
+fn described(
+    inquiry: &mut Inquiry<'_>,
+    logs: SampledLogs<'_>,
+    candidate: &Candidate<'_>,
+) -> Result<Option<NewPattern>, QueryError> {
+    let Candidate { service, pattern, episode, bursts, .. } = *candidate;
+    let times = || within(pattern, episode.from..episode.until);
+    let since = Timestamp(times().map(|times| times.first).min().unwrap_or_default());
+    let last = Timestamp(times().map(|times| times.last).max().unwrap_or_default());
+    let counted = TimeRange { start: since, end: Timestamp(last.0.saturating_add(1)) };
+    let baseline = TimeRange { end: since, ..inquiry.window() };
+    let mut records: u64 = times().map(|times| times.count).sum();
+    let mut before: u64 = within(pattern, 0..episode.from).map(|times| times.count).sum();
+    // A value that the newest of many records share may differ in earlier ones.
+    let is_many = records > DURING_RECORDS as u64 || last.since(since) > logs.searched;
+    let stretches = if is_many { stretches_of(counted) } else { vec![counted] };
+    // The searched time ends with a record of the pattern, so that one is found however rare they are.
+    let searched = |stretch: TimeRange| {
+        let last = times().map(|times| Timestamp(times.last)).filter(|last| stretch.contains(*last)).max();
+        let end = last.filter(|_| stretch.end.since(stretch.start) > logs.searched);
+        end_of(TimeRange { end: end.map_or(stretch.end, |last| Timestamp(last.0 + 1)), ..stretch }, logs.searched)
+    };
+    let stretches: Vec<TimeRange> = stretches.into_iter().map(searched).collect();
+    let Records { mut those, others, query, is_exact } = sample(inquiry, logs, candidate, counted, &stretches)?;
+    // Without traces, one stall may log for seconds. A message that was never seen is evidence in each of them.
+    let untraced =
+        |record: &Record| if before == 0 { record.position.time.0.cast_unsigned() / 1_000_000_000 } else { 0 };
+    let trace_of = |record: &Record| record.trace_id.map_or(untraced(record), |id| shape_key(&id.to_string()));
+    let moments = observations(those.iter().map(|record| (trace_of(record), record.position.time.0)));
+    // The newest records of a flood are all of one moment, but each stretch shows another.
+    let moments = (moments as f64 * records as f64 / those.len().max(1) as f64).min(records as f64);
+    let is_error = those.iter().any(|record| record.severity.level() >= Some(Level::Error));
+    let least = if before == 0 && is_error { LIKELIER_NEW } else { inquiry.likelier_min };
+    // The evidence is scaled from records to independent observations, so that one request that logs many lines is no
+    // finding.
+    if moments < BAD_MIN as f64 || episode.likelier * moments / (records as f64) < least {
+        return Ok(None);
+    }
+    // A finding's numbers must equal the results of its query. If the query may match other records than the pattern's,
+    // count with the query.
+    if !is_exact {
+        let mut count = |range| count_matches(inquiry, logs.snapshot, &query, range);
+        let Some((during, earlier)) = count(counted)?.zip(count(baseline)?) else { return Ok(None) };
+        (records, before) = (during.0, earlier.0);
+    }
+    let message = alike(pattern, &those);
+    Ok(Some(NewPattern {
+        id: String::new(),
+        incident: String::new(),
+        is_error,
+        service: service.into(),
+        pattern: pattern.all.shape.replace(PLACEHOLDER, "<_>").into(),
+        shared: shared(&those, &others, &message),
+        message,
+        record: (!those.is_empty()).then(|| those.swap_remove(0)),
+        since,
+        until: Some(last).filter(|_| !inquiry.goes_on(episode, (since, last), records, bursts)),
+        records,
+        counted,
+        before,
+        baseline,
+        query,
+    }))
+}
+
+/// Records of a pattern and others of its service, the newest first.
+struct Records {
+    those: Vec<Record>,
+    others: Vec<Record>,
+    /// The query for the pattern's records.
+    query: String,
+    /// It finds no others.
+    is_exact: bool,
+}
+
+fn sample(
+    inquiry: &mut Inquiry<'_>,
+    logs: SampledLogs<'_>,
+    candidate: &Candidate<'_>,
+    during: TimeRange,
+    stretches: &[TimeRange],
+) -> Result<Records, QueryError> {
+    let (of_service, texts) = (of_service(candidate.service), texts_of(&candidate.pattern.all.shape));
+    let shapes: HashSet<&str> = candidate.pattern.shapes.iter().map(|(shape, _)| &**shape).collect();
+    let has_all = |shape: &str, texts: &[String]| {
+        let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+        texts.iter().all(|text| shape.contains(&text.to_lowercase()))
+    };
+    // The query searches for the fixed words of the pattern, which other patterns may contain too. Such a pattern is
+    // excluded by its own words, unless that would also exclude records of this one.
+    let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
+    let similar: Vec<&JoinedPattern> =
+        others.filter(|other| other.shapes.iter().any(|(shape, _)| has_all(shape, &texts))).collect();
+    let excluded = similar.iter().map(|other| texts_of(&other.all.shape));
+    let excluded: Vec<Vec<String>> =
+        excluded.filter(|texts| !shapes.iter().any(|shape| has_all(shape, texts))).take(EXCLUDED_MAX).collect();
+    let before = TimeRange { start: inquiry.window().start, end: during.start };
+    let mut splitter = Splitter::new();
+    let mut fetch = |query_text: &str, range, limit| -> Result<(Vec<Record>, Vec<Record>), QueryError> {
+        let filter = inquiry.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
+        let records = inquiry.newest(logs.snapshot, filter, range, limit)?.records.into_iter();
+        Ok(records.partition(|record| {
+            let text = record.message();
+            shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
+        }))
+    };
+    let in_field = |field: &str| {
+        let excluded = excluded.iter().map(|texts| format!(" NOT ({})", of_texts(field, texts)));
+        format!("{of_service} {TROUBLE} {}{}", of_texts(field, &texts), excluded.collect::<String>())
+    };
+    // A record may have no body, and a search in a map or list does not see its text form.
+    let queries = [in_field("body"), in_field("message"), format!("{of_service} {TROUBLE}")];
+    let mut found =
+        Records { those: Vec::new(), others: Vec::new(), query: String::new(), is_exact: similar.is_empty() };
+    for query in queries {
+        for stretch in stretches {
+            let (those, strays) = fetch(&query, *stretch, DURING_RECORDS / stretches.len())?;
+            // The fields of a structured line may have the words too.
+            found.is_exact &= strays.is_empty() && those.iter().all(|record| record.own_message().is_none());
+            found.those.extend(those);
+        }
+        found.query = query;
+        if !found.those.is_empty() {
+            break;
+        }
+        found.is_exact = false;
+    }
+    // The service's other records, from before and during the episode, show which values set the pattern apart.
+    let [before, during] = [before, during].map(|range| end_of(range, logs.searched.saturating_mul(2)));
+    found.others = fetch(&of_service, before, SAMPLE_RECORDS)?.1;
+    found.others.extend(fetch(&format!("{of_service} NOT ({})", of_texts("body", &texts)), during, DURING_RECORDS)?.1);
+    Ok(found)
+}
+
+/// The last part of a range, of at most this length.
+pub(super) fn end_of(range: TimeRange, length: Duration) -> TimeRange {
+    TimeRange { start: range.start.max(range.end.saturating_sub(length)), ..range }
+}
+
+/// Parts of a range, the newest first.
+fn stretches_of(range: TimeRange) -> Vec<TimeRange> {
+    const PARTS: i64 = 5;
+    let length = range.end.0.saturating_sub(range.start.0) / PARTS;
+    let start_of = |part: i64| if part == PARTS { range.end.0 } else { range.start.0 + part * length };
+    (0..PARTS)
+        .rev()
+        .map(|part| TimeRange { start: Timestamp(start_of(part)), end: Timestamp(start_of(part + 1)) })
+        .collect()
+}
+
+/// The pattern with each variable that is the same in all records. One that joins shapes shows none.
+fn alike(pattern: &JoinedPattern, records: &[Record]) -> String {
+    let (shape, records) = (&*pattern.all.shape, if pattern.shapes.len() == 1 { records } else { &[] });
+    with_shared_variables(shape, records)
+}
+
+fn with_shared_variables(shape: &str, records: &[Record]) -> String {
+    let mut splitter = Splitter::new();
+    let mut common: Option<Vec<Option<String>>> = None;
+    for record in records {
+        let text = record.message();
+        let Some(split) = splitter.split(&text).filter(|split| split.shape == shape) else { continue };
+        match &mut common {
+            None => common = Some(split.variables().map(|variable| Some(variable.to_owned())).collect()),
+            Some(common) => common.iter_mut().zip(split.variables()).for_each(|(own, variable)| {
+                own.take_if(|own| own != variable);
+            }),
+        }
+    }
+    let mut variables = common.unwrap_or_default().into_iter();
+    let mut message = String::with_capacity(shape.len());
+    for (number, piece) in shape.split(PLACEHOLDER).enumerate() {
+        if number > 0 {
+            message.push_str(variables.next().flatten().as_deref().unwrap_or("…"));
+        }
+        message.push_str(piece);
+    }
+    // The digit groups of one number, as in 12,500, are variables of their own.
+    while message.contains("…,…") {
+        message = message.replace("…,…", "…");
+    }
+    message
+}
+
+fn within(pattern: &JoinedPattern, cells: Range<usize>) -> impl Iterator<Item = &PatternCell> {
+    pattern.all.cells.iter().filter(move |times| cells.contains(&times.cell))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,147 @@
+//! Finds new groups of exceptions that no other finding shows: a known type from another place, or one that is logged with an
+//! old message.
+
+use crate::described::Evidence;
+use crate::episodes::BAD_MIN;
+use crate::fault::{DetailKind, Fault, FaultKind};
+use crate::incidents::{Finding, Found, begin_together};
+use crate::measured::{count_matches, counted};
+use crate::{FindingsSources, Inquiry, NewPattern, QUIET_CASES, QUIET_MIN, observations};
+use basics::Timestamp;
+use executor::QueryError;
+use insights::query_text::{of_service, one_of};
+use insights::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, Noted, exceptions_since, short_type};
+use model::{Signal, TimeRange};
+use std::time::Duration;
+
+/// Most groups that become findings.
+const GROUPS_MAX: usize = 5;
+/// A group must last this long. A burst may be one pause of a database.
+const LASTS_MIN: Duration = Duration::from_secs(10);
+
+pub(super) fn add(
+    inquiry: &mut Inquiry<'_>,
+    sources: FindingsSources<'_>,
+    evidence: Evidence<'_>,
+    found: &mut Vec<Found>,
+) -> Result<(), QueryError> {
+    let (range, window) = (inquiry.request.range, inquiry.window());
+    // In a large store only the latest spans are read. The search for a group then shows whether it is older.
+    let start = window.start.max(window.end.saturating_sub(evidence.searched));
+    let request = ExceptionsRequest { range: TimeRange { start: range.start.max(start), ..range }, service: None };
+    let result = exceptions_since([sources.logs, sources.spans], &request, start, Noted::Nothing, inquiry.guard)?;
+    if !inquiry.count(0, result.cut_short, result.work) {
+        return Ok(());
+    }
+    let is_clear = |group: &&ExceptionGroup| {
+        let cases = observations(group.occurrences.iter().map(|(time, trace)| (*trace, time.0)));
+        let lasts = group.occurrences.last().is_some_and(|(last, _)| last.since(group.first) >= LASTS_MIN);
+        group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= inquiry.likelier_min
+    };
+    let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(is_clear).collect();
+    let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
+    for group in groups.into_iter().take(GROUPS_MAX) {
+        // The first scan does not collect the names of failed operations. They are read only for a new group that spans
+        // report.
+        let mut again = ExceptionsResult::default();
+        if group.spans_query.is_some() {
+            let own = ExceptionsRequest { service: Some(group.service.clone()), ..request };
+            again =
+                exceptions_since([sources.logs, sources.spans], &own, start, Noted::FailedOperations, inquiry.guard)?;
+        }
+        if !inquiry.count(0, again.cut_short, again.work) {
+            continue;
+        }
+        let group = again.groups.iter().find(|one| one.id == group.id).unwrap_or(group);
+        let finding = match (&group.logs_query, &group.spans_query) {
+            (_, Some(query)) if !group.failed_operations.is_empty() => of_spans(inquiry, evidence, group, query)?,
+            (Some(query), _) => of_logs(inquiry, sources, group, query)?,
+            // The exception was caught and not logged, which is no finding.
+            (None, _) => None,
+        };
+        let hits = group.occurrences.iter().filter(|(_, trace)| *trace != 0).map(|(time, trace)| (*trace, time.0));
+        found.extend(finding.map(|finding| Found::hitting(finding, hits)));
+    }
+    Ok(())
+}
+
+/// Whether a finding is about the same trouble.
+fn shows(known: &Found, group: &ExceptionGroup) -> bool {
+    let (finding, service) = (&known.finding, &*group.service);
+    let is_there = finding.service() == service
+        || known
+            .fault()
+            .is_some_and(|fault| fault.reporter() == service || fault.passed_on_by.iter().any(|one| **one == *service));
+    let names = known.fault().and_then(|fault| fault.detail_of(DetailKind::Exception)).map(|detail| &detail.names);
+    let is_of_type = names.is_some_and(|names| names.iter().any(|name| short_type(name) == short_type(&group.kind)));
+    let hits = group.occurrences.iter().filter(|(_, trace)| known.hits_trace(*trace)).count();
+    // A finding covers the group if it hits most of its traces. A sample may lack those traces, so a finding in the
+    // same service also counts if it names the exception type or began with the group.
+    hits * 2 > group.occurrences.len()
+        || (is_there
+            && finding.times().end >= group.first
+            && (is_of_type || begin_together(finding.since(), group.first)))
+}
+
+/// When a group ended; `None` while it goes on.
+fn end_of(inquiry: &Inquiry<'_>, group: &ExceptionGroup) -> Option<Timestamp> {
+    let (last, _) = *group.occurrences.last()?;
+    let between = last.since(group.first) / u32::try_from(group.occurrences.len()).unwrap_or(u32::MAX);
+    (inquiry.request.range.end.since(last) > QUIET_MIN.max(between.saturating_mul(QUIET_CASES))).then_some(last)
+}
+
+fn of_spans(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    group: &ExceptionGroup,
+    query: &str,
+) -> Result<Option<Finding>, QueryError> {
+    let names = one_of("name", group.failed_operations.iter().map(|name| &**name));
+    let query = format!("{query} {names} status:error");
+    // The start comes from the spans, because a span begins before its exception. A much earlier match shows that the
+    // group is not new: the scan for groups may have covered only the latest spans.
+    let Some((_, times)) = count_matches(inquiry, evidence.spans, &query, inquiry.window())? else { return Ok(None) };
+    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
+        return Ok(None);
+    };
+    let fault = Fault {
+        operations: group.failed_operations.clone(),
+        until: end_of(inquiry, group),
+        detail: Some(DetailKind::Exception.of([Box::<str>::from(group.title())])),
+        query,
+        ..Fault::new(FaultKind::Failure, &group.service, format!("{} {names}", of_service(&group.service)), since)
+    };
+    Ok(counted(inquiry, evidence, fault)?.map(|fault| Finding::Fault(Box::new(fault))))
+}
+
+fn of_logs(
+    inquiry: &mut Inquiry<'_>,
+    sources: FindingsSources<'_>,
+    group: &ExceptionGroup,
+    query: &str,
+) -> Result<Option<Finding>, QueryError> {
+    let (window, until) = (inquiry.window(), end_of(inquiry, group));
+    let Some((records, times)) = count_matches(inquiry, sources.logs, query, window)? else { return Ok(None) };
+    let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
+        return Ok(None);
+    };
+    let Some(filter) = inquiry.parse(query, Signal::Logs) else { return Ok(None) };
+    let counted = TimeRange { start: since, ..window };
+    Ok(Some(Finding::Pattern(Box::new(NewPattern {
+        id: String::new(),
+        incident: String::new(),
+        is_error: group.is_logged_error,
+        service: group.service.clone(),
+        pattern: group.title().into(),
+        message: group.title(),
+        record: inquiry.newest(sources.logs, filter, counted, 1)?.records.pop(),
+        since,
+        until,
+        records,
+        counted,
+        before: 0,
+        baseline: TimeRange { end: since, ..window },
+        shared: Vec::new(),
+        query: query.to_owned(),
+    }))))
+}

@@ -1,0 +1,336 @@
+//! The course of each operation over time: its count, failures and durations, and example traces.
+//!
+//! An operation is a service, a kind of span, a name, and for a call its callee.
+
+use crate::Inquiry;
+use crate::episodes::Cell;
+use basics::Reservation;
+use executor::QueryError;
+use insights::grid::CELLS;
+use insights::peer_of_class;
+use insights::query_text::{equals, of_service, one_of, phrase};
+use insights::traffic::{Selection, Wanted, count};
+use model::{
+    AddedAttribute, DUPLICATE_CALL, Filter, PROXY_ROLE_KEY, Peer, ProxyRole, ServiceNames, SpanKind, TimeRange,
+};
+use record_store::Snapshot;
+use record_store::traffic::{Slot, SpanClass, Weight, nanos_of_step, step_of};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// A span is slow if it takes this many times as long as nearly all spans do in calm times,
+const TIMES_SLOWER: i64 = 3;
+/// and this much longer. Smaller delays are found when they move a whole percentile.
+const SLOWER_NANOS: i64 = 50_000_000;
+/// Usual durations are taken from blocks of at least this many consecutive spans: the most that leaves four blocks.
+const BLOCK_SPANS: Range<u64> = 3..20;
+/// Most names that a query lists; with more, it lists none.
+const NAMES_MAX: usize = 16;
+
+/// An operation.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct Operation {
+    pub(super) service: Box<str>,
+    /// The role of the proxy that reports it.
+    pub(super) proxy: Option<ProxyRole>,
+    pub(super) kind: SpanKind,
+    /// What a call goes to, or the queue that a consumer reads.
+    pub(super) peer: Option<Peer>,
+    /// Empty for all rare names of a service that has countless ones; the work is then attributed to the service.
+    pub(super) name: Box<str>,
+    /// Another span reports the same call.
+    pub(super) is_duplicate: bool,
+}
+
+impl Operation {
+    pub(super) fn of(class: &SpanClass, names: &ServiceNames) -> Operation {
+        Operation {
+            service: names.label(&class.service),
+            proxy: class.proxy,
+            kind: class.kind,
+            peer: peer_of_class(class).map(|(peer, _)| peer),
+            name: class.name.clone().unwrap_or_default(),
+            is_duplicate: class.uncounted.as_deref() == Some(DUPLICATE_CALL),
+        }
+    }
+
+    /// Whether its spans are on their way out of the service.
+    pub(super) fn is_outgoing(&self) -> bool {
+        self.proxy == Some(ProxyRole::Outbound) || (self.kind.is_call() && self.proxy != Some(ProxyRole::Inbound))
+    }
+
+    /// Whether its spans handle a request or a message.
+    pub(super) fn is_request(&self) -> bool {
+        self.kind.is_request() && !self.is_outgoing()
+    }
+
+    /// Whether two operations differ only in their names.
+    pub(super) fn is_sibling_of(&self, other: &Operation) -> bool {
+        (&self.service, self.proxy, self.kind, &self.peer) == (&other.service, other.proxy, other.kind, &other.peer)
+    }
+}
+
+/// The courses of all operations. Those that differ only in their names are neighbours.
+#[derive(Debug, Default)]
+pub(super) struct Courses {
+    pub(super) all: BTreeMap<Operation, Course>,
+    /// How many spans they have.
+    pub(super) spans: u64,
+    _memory: Option<Reservation>,
+}
+
+/// The course of an operation.
+#[derive(Debug, Default)]
+pub(super) struct Course {
+    cells: BTreeMap<usize, Spans>,
+    /// The conditions that select its peer; senders may name it in several ways.
+    peer_conditions: BTreeSet<String>,
+    /// The sampling weights of its spans.
+    weights: BTreeSet<Weight>,
+}
+
+/// A span that shows what happened in a cell.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Example {
+    pub(super) cell: usize,
+    /// Its duration.
+    pub(super) nanos: i64,
+    pub(super) trace: [u8; 16],
+}
+
+/// The spans of one cell.
+#[derive(Debug, Clone, Default)]
+struct Spans {
+    all: Slot,
+    /// How many they stand for.
+    represented: u64,
+    failed: u64,
+    /// The duration and the trace of a span that failed.
+    failed_in: Option<(i64, [u8; 16])>,
+}
+
+impl Courses {
+    /// Counts the spans of a range in the inquiry's cells. Without any course if they could not all be counted.
+    pub(super) fn read(inquiry: &mut Inquiry<'_>, spans: &Snapshot, range: TimeRange) -> Result<Courses, QueryError> {
+        let selection = Selection { snapshot: spans, filter: &Filter::All, range };
+        let mut traffic = count(selection, Wanted::CoursesByPeer(inquiry.grid.width()), inquiry.guard)?;
+        if !inquiry.count(traffic.scanned, traffic.cut_short, traffic.work) {
+            return Ok(Courses::default());
+        }
+        let mut all: BTreeMap<Operation, Course> = BTreeMap::new();
+        let mut slots = traffic.counts.courses.drain().peekable();
+        while let Some(number) = slots.peek().map(|(number, ..)| *number) {
+            let class = &traffic.counts.classes()[number];
+            let course = all.entry(Operation::of(class, &inquiry.names)).or_default();
+            course.peer_conditions.extend(peer_conditions(class));
+            course.weights.insert(class.weight);
+            while let Some((_, start, slot)) = slots.next_if(|(next, ..)| *next == number) {
+                if let Some(cell) = inquiry.grid.cell_of(start) {
+                    course.cells.entry(cell).or_default().add(class, slot);
+                }
+            }
+        }
+        Ok(Courses { all, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
+    }
+
+    /// The course of an operation. A rare name may have been counted without it.
+    pub(super) fn of(&self, operation: &Operation) -> Option<&Course> {
+        self.all.get(operation).or_else(|| self.all.get(&Operation { name: "".into(), ..operation.clone() }))
+    }
+
+    /// The operations of a service.
+    pub(super) fn of_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Course)> {
+        let (name, kind) = ("".into(), SpanKind::Unspecified);
+        let first = Operation { service: service.into(), proxy: None, kind, peer: None, name, is_duplicate: false };
+        self.all.range(first..).take_while(move |(operation, _)| *operation.service == *service)
+    }
+
+    /// The operations that report the requests of a service: its own, or else those of its sidecar.
+    pub(super) fn requests_of<'a>(&'a self, service: &'a str) -> Vec<&'a Operation> {
+        let requests = || self.of_service(service).map(|(operation, _)| operation).filter(|one| one.is_request());
+        let proxy = requests().map(|operation| operation.proxy).min().flatten();
+        requests().filter(|operation| operation.proxy == proxy).collect()
+    }
+
+    /// The query for the spans of some operations, which one service reports in one way. Empty without any.
+    pub(super) fn query_of<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>) -> String {
+        let operations: Vec<&Operation> = operations.into_iter().collect();
+        let Some(first) = operations.first() else { return String::new() };
+        let names: BTreeSet<&str> = operations.iter().map(|operation| &*operation.name).collect();
+        let kinds: BTreeSet<&str> = operations.iter().map(|operation| operation.kind.name()).collect();
+        let mut conditions = vec![of_service(&first.service)];
+        conditions.extend((!kinds.contains("")).then(|| one_of("kind", kinds.iter().copied())));
+        conditions
+            .extend((names.len() <= NAMES_MAX && !names.contains("")).then(|| one_of("name", names.iter().copied())));
+        conditions.extend(first.proxy.map(|role| equals(PROXY_ROLE_KEY, role.name())));
+        let others = || self.of_service(&first.service).map(|(operation, _)| operation);
+        // A sidecar reports under the name of its service, so its spans would count each request twice.
+        if first.proxy.is_none() && others().any(|other| other.proxy.is_some()) {
+            conditions.push(format!("NOT {PROXY_ROLE_KEY}:*"));
+        }
+        let is_namesake = |other: &&Operation| other.kind == first.kind && names.contains(&*other.name);
+        // A consumer's name usually says which queue it reads.
+        let needs_peer = !first.is_request() || others().filter(is_namesake).any(|other| !operations.contains(&other));
+        if needs_peer && operations.iter().all(|operation| operation.peer.is_some()) {
+            let courses = operations.iter().filter_map(|operation| self.of(operation));
+            let ways: BTreeSet<&str> = courses.flat_map(|one| &one.peer_conditions).map(String::as_str).collect();
+            let any = ways.iter().copied().collect::<Vec<_>>().join(") OR (");
+            conditions.extend((!ways.is_empty()).then(|| if ways.len() == 1 { any } else { format!("(({any}))") }));
+        }
+        if !first.is_duplicate && others().filter(is_namesake).any(|other| other.is_duplicate) {
+            conditions.push(format!("NOT {}", equals(AddedAttribute::Uncounted.key(), DUPLICATE_CALL)));
+        }
+        conditions.join(" ")
+    }
+}
+
+fn peer_conditions(class: &SpanClass) -> Option<String> {
+    let (_, named_by) = peer_of_class(class)?;
+    // A class has only the beginning of a URL, and of a destination with a routing key.
+    let condition = |(key, value): &(&str, Box<str>)| {
+        if key.contains("url") || value.ends_with(':') { phrase(key, value) } else { equals(key, value) }
+    };
+    (!named_by.is_empty()).then(|| named_by.iter().map(condition).collect::<Vec<_>>().join(" "))
+}
+
+impl Course {
+    /// Whether its spans stand for different numbers of requests.
+    pub(super) fn is_sampled_unevenly(&self) -> bool {
+        self.weights.len() > 1
+    }
+
+    /// The first cell that has spans.
+    pub(super) fn begins(&self) -> usize {
+        self.cells.keys().next().copied().unwrap_or(CELLS)
+    }
+
+    /// The cell after the last one before `cell` that has spans: trouble that shows in `cell` may have begun there.
+    pub(super) fn quiet_from(&self, cell: usize) -> usize {
+        self.cells.range(..cell).next_back().map_or(cell, |(last, _)| last + 1)
+    }
+
+    /// The cells that have spans, each with the number of requests that these stand for and with their stored number.
+    pub(super) fn counts(&self) -> impl Iterator<Item = (usize, u64, u64)> {
+        self.cells.iter().map(|(cell, spans)| (*cell, spans.represented, spans.all.spans))
+    }
+
+    /// How many failed.
+    pub(super) fn failures(&self) -> Vec<Cell> {
+        self.series(|spans| spans.failed)
+    }
+
+    /// How many were slower than `nanos`.
+    pub(super) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
+        let first = step_of(nanos);
+        self.series(|spans| spans.all.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum())
+    }
+
+    /// Bad spans count once, since only these are evidence. Good ones may be a thinner sample, so they count for more.
+    fn series(&self, bad: impl Fn(&Spans) -> u64) -> Vec<Cell> {
+        let lightest = self.weights.first().map_or(1, |weight| weight.times(1).rounded().max(1));
+        let mut cells = vec![Cell::default(); CELLS];
+        for (cell, spans) in &self.cells {
+            let all = if self.is_sampled_unevenly() { spans.represented / lightest } else { 0 };
+            cells[*cell] = Cell { all: all.max(spans.all.spans), bad: bad(spans) };
+        }
+        cells
+    }
+
+    /// The usual percentiles in nanoseconds: those of the calmest quarter of the time, so that an episode does not count itself as
+    /// usual. What was usual once stays so, or a lasting episode would become the norm. `None` if there is too little data.
+    pub(super) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
+        let total: u64 = self.cells.values().map(|spans| spans.all.spans).sum();
+        let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
+        let (mut block, mut so_far, mut usual) = (Slot::default(), [const { Vec::new() }; N], [i64::MAX; N]);
+        // Cells are pooled into blocks with enough spans for a percentile. After each block, take the lower quartile of
+        // the blocks so far. The lowest of these is the result, so later slow blocks cannot raise it.
+        for spans in self.cells.values() {
+            block.absorb(&spans.all);
+            if block.spans < block_spans {
+                continue;
+            }
+            for ((percent, so_far), usual) in percents.iter().zip(&mut so_far).zip(&mut usual) {
+                let nanos = percentile(&block, *percent);
+                so_far.insert(so_far.partition_point(|other| *other < nanos), nanos);
+                *usual = so_far[so_far.len() / 4].min(*usual);
+            }
+            block = Slot::default();
+        }
+        (usual[0] < i64::MAX).then_some(usual)
+    }
+
+    /// The duration from which a span is slow.
+    pub(super) fn slow_nanos(&self) -> Option<i64> {
+        self.usual([95]).map(|[usual]| slow_from(usual))
+    }
+
+    /// A percentile of the spans of some cells in nanoseconds, and how many spans these are. `None` without any.
+    pub(super) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
+        let mut all = Slot::default();
+        self.cells.range(cells).for_each(|(_, spans)| all.absorb(&spans.all));
+        (all.spans > 0).then(|| (percentile(&all, percent), all.spans))
+    }
+
+    /// Spans that took `slow_nanos` or more, or else failed ones, spread over some cells.
+    pub(super) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
+        let of_cell = |(cell, spans): (&usize, &Spans)| {
+            let (nanos, trace) = match slow_nanos {
+                Some(slow) => spans.all.example.filter(|(nanos, _)| step_of(*nanos) >= step_of(slow))?,
+                None => spans.failed_in?,
+            };
+            Some(Example { cell: *cell, nanos, trace })
+        };
+        spread(self.cells.range(cells).filter_map(of_cell).collect(), most)
+    }
+}
+
+impl Spans {
+    fn add(&mut self, class: &SpanClass, slot: Slot) {
+        self.represented += class.weight.times(slot.spans).rounded();
+        if class.is_error {
+            self.failed += slot.spans;
+            self.failed_in = self.failed_in.max(slot.example);
+        }
+        if self.all.spans == 0 {
+            self.all = slot;
+        } else {
+            self.all.absorb(&slot);
+        }
+    }
+}
+
+/// The duration from which a span is slow, given the usual 95th percentile.
+pub(super) fn slow_from(usual: i64) -> i64 {
+    let usual = nanos_of_step(step_of(usual));
+    rounded_up(usual.saturating_mul(TIMES_SLOWER).max(usual.saturating_add(SLOWER_NANOS)))
+}
+
+/// Interpolated within its step.
+fn percentile(spans: &Slot, percent: u64) -> i64 {
+    let mut rank = (spans.spans * percent).div_ceil(100).max(1);
+    for (step, count) in &spans.steps {
+        if rank <= *count {
+            let (from, until) = (nanos_of_step(*step), nanos_of_step(step.saturating_add(1)));
+            let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(*count));
+            return from.saturating_add(i64::try_from(within).unwrap_or(0));
+        }
+        rank -= count;
+    }
+    0
+}
+
+/// At most `most` items, evenly spaced, from the middle of each space.
+pub(super) fn spread<T>(all: Vec<T>, most: usize) -> Vec<T> {
+    let step = all.len().div_ceil(most).max(1);
+    all.into_iter().skip(step / 2).step_by(step).collect()
+}
+
+/// Rounds up to two significant digits, as a person would write it.
+pub(super) fn rounded_up(nanos: i64) -> i64 {
+    let figures = nanos.checked_ilog10().unwrap_or(0).saturating_sub(1);
+    let step = 10i64.pow(figures);
+    nanos.saturating_add(step - 1) / step * step
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,159 @@
+//! Where in a trace a failure began, and which services passed trouble on. For delays see [`super::time_spent`].
+//!
+//! A proxy's span for a request stands for its attempts too, so trouble that begins in an attempt is attributed to it.
+
+use crate::candidates::Trouble;
+use crate::fault::Detail;
+use crate::operations::Operation;
+use crate::sample::Sample;
+use model::{ProxyRefusal, ProxyRole, SpanKind};
+
+/// The status with which a proxy answers when it has no host, or a circuit breaker is open.
+const UNAVAILABLE: u16 = 503;
+/// The longest way down to an origin.
+const DEPTH_MAX: usize = 128;
+
+/// The span at which trouble is reported.
+#[derive(Debug, PartialEq)]
+pub(super) struct Origin {
+    pub(super) span: usize,
+    /// For a call, the service that is to blame for it.
+    pub(super) callee: Option<Box<str>>,
+    pub(super) detail: Option<Detail>,
+}
+
+impl Origin {
+    pub(super) fn at(span: usize) -> Origin {
+        Origin { span, callee: None, detail: None }
+    }
+}
+
+/// Follows a failure down from a span to where it began.
+///
+/// `is_unusual` tells whether work failed more than at other times: work that always fails is not a cause.
+pub(super) fn of_failure(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
+    // Descend to the deepest unusual failure. Then step back up from a driver's step, a duplicate span or a proxy's
+    // attempt to the span that stands for the whole call.
+    let deeper = |at: &usize| failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)));
+    let deepest = std::iter::successors(Some(from), deeper).take(DEPTH_MAX).last().unwrap_or(from);
+    let at = counted(sample, call_of_step(sample, deepest));
+    let at = request_of_attempt(sample, at).filter(|request| sample.class(*request).is_error).unwrap_or(at);
+    // People know the route, not the middleware that happened to record the error.
+    let request = sample.request(at);
+    let is_in_request = !sample.operation(at).is_outgoing() && sample.class(request).is_error;
+    if is_in_request && is_unusual(sample.operation(request)) { request } else { at }
+}
+
+/// The failed spans that a span may have failed for. The last one comes first, since earlier failures were retried.
+fn failed_below(sample: &Sample, at: usize) -> Vec<usize> {
+    // Frameworks give only some of their layers a status.
+    let layers = sample.walk(at, |child| is_layer(sample, child, at) && !sample.class(child).is_error);
+    let below =
+        layers.into_iter().flat_map(|layer| sample.children(layer)).filter(|child| sample.class(*child).is_error);
+    // A driver's steps within a call say less than the call.
+    let is_call = sample.operation(at).is_outgoing();
+    let mut failed: Vec<usize> = below.filter(|child| !(is_call && is_layer(sample, *child, at))).collect();
+    // A duplicate span without children is a dead end, so it is tried after the span that leads to the callee.
+    let is_copy = |child: usize| sample.operation(child).is_duplicate && sample.children(child).next().is_none();
+    failed.sort_by_key(|child| (is_copy(*child), std::cmp::Reverse(sample.spans[*child].end())));
+    failed
+}
+
+/// Whether a span failed after a call of its own had failed.
+pub(super) fn fails_in_call(sample: &Sample, at: usize) -> bool {
+    let below = std::iter::successors(Some(at), |above| failed_below(sample, *above).first().copied());
+    below.take(16).any(|span| sample.operation(span).is_outgoing())
+}
+
+/// Whether a span is a step within the service of another.
+fn is_layer(sample: &Sample, span: usize, of: usize) -> bool {
+    matches!(sample.class(span).kind, SpanKind::Internal | SpanKind::Unspecified) && sample.is_one_service(span, of)
+}
+
+/// The call that a driver's step, such as opening a socket, belongs to. Any other span stands for itself.
+pub(super) fn call_of_step(sample: &Sample, at: usize) -> usize {
+    sample
+        .parent(at)
+        .filter(|above| is_layer(sample, at, *above) && sample.operation(*above).is_outgoing())
+        .unwrap_or(at)
+}
+
+/// The span that counts for a call: the outer one, if this one is a duplicate within it.
+pub(super) fn counted(sample: &Sample, span: usize) -> usize {
+    let outer = |at: &usize| {
+        sample.parent(*at).filter(|above| sample.operation(*at).is_duplicate && sample.operation(*above).is_outgoing())
+    };
+    std::iter::successors(Some(span), outer).take(DEPTH_MAX).last().unwrap_or(span)
+}
+
+/// The proxy's span for the whole request, if this is one of its attempts.
+pub(super) fn request_of_attempt(sample: &Sample, at: usize) -> Option<usize> {
+    let (own, parent) = (sample.operation(at), sample.parent(at)?);
+    let above = sample.operation(parent);
+    (own.proxy.is_some() && own.kind.is_call() && (own.proxy, &own.service) == (above.proxy, &above.service))
+        .then_some(parent)
+}
+
+/// Whether a failed call got no answer: it failed on its way, or took too long.
+pub(super) fn is_unanswered(sample: &Sample, at: usize) -> bool {
+    let operation = sample.operation(at);
+    let is_call = operation.is_outgoing() || (operation.proxy.is_some() && operation.peer.is_some());
+    is_call && !sample.spans[at].status.is_some_and(|status| status.is_client_error()) && sample.answers(at).is_empty()
+}
+
+/// Whether a gateway or a service mesh refused a call itself, or had no host to serve it.
+pub(super) fn is_refused(sample: &Sample, at: usize) -> bool {
+    refusal(sample, at).is_some() || sample.spans[at].status.is_some_and(|status| status.code == UNAVAILABLE)
+}
+
+/// Why a proxy refused a call. Also returns the callee's service if it was the callee's proxy.
+pub(super) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
+    let of = |span: usize| sample.class(span).facts.refusal;
+    let of_sidecar = |child: usize| of(child).filter(|_| sample.operation(child).proxy == Some(ProxyRole::Outbound));
+    let of_callee = |answer: usize| Some((of(answer)?, Some(&*sample.operation(answer).service)));
+    let own = of(at).or_else(|| sample.children(at).find_map(of_sidecar));
+    own.map(|refusal| (refusal, None)).or_else(|| sample.answers(at).into_iter().find_map(of_callee))
+}
+
+/// The nearest and the outermost request that failed or waited because of a span.
+pub(super) fn requests_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
+    let mut requests =
+        hit_above(sample, from, trouble).into_iter().filter(|above| sample.class(*above).kind.is_request());
+    [requests.next(), requests.next_back()].into_iter().flatten().collect()
+}
+
+/// The other services above a span that failed too, or waited; the nearest first.
+pub(super) fn passed_on_by(sample: &Sample, from: usize, trouble: Trouble) -> Vec<Box<str>> {
+    let mut services: Vec<Box<str>> = Vec::new();
+    for above in hit_above(sample, from, trouble) {
+        let service = &sample.operation(above).service;
+        if !sample.is_one_service(above, from) && !services.contains(service) {
+            services.push(service.clone());
+        }
+    }
+    services
+}
+
+/// The ancestors of a span that failed too, or waited for it; the nearest first.
+fn hit_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
+    let (mut hit, mut below) = (Vec::new(), from);
+    for above in sample.ancestors(from) {
+        let is_hit = match trouble {
+            Trouble::Failure => sample.class(above).is_error,
+            // An ancestor waited if the slow span accounts for more than a quarter of its duration. A child in the same
+            // service that takes over twice as long as its parent ran in the background.
+            Trouble::Delay(_) => {
+                let (outer, inner) = (sample.spans[above].nanos, sample.spans[from].nanos);
+                let outlives = sample.is_one_service(above, below) && sample.spans[below].nanos / 2 > outer;
+                inner > outer / 4 && !outlives
+            }
+        };
+        // The sender of a message does not wait for its consumer.
+        if sample.class(below).kind == SpanKind::Consumer || !(is_hit || is_layer(sample, above, below)) {
+            break;
+        }
+        hit.extend(is_hit.then_some(above));
+        below = above;
+    }
+    hit
+}

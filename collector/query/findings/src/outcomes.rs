@@ -1,0 +1,217 @@
+//! Finds requests with a new outcome, which counts of failures do not show: a new exception, or a jump in client errors.
+//!
+//! The sample says which outcomes there are. Their requests are then counted exactly.
+
+use crate::Inquiry;
+use crate::bursts::Bursts;
+use crate::candidates::Trouble;
+use crate::described::{Evidence, measure_within};
+use crate::episodes::{BAD_MIN, Cell, Episode, LIKELIER, shift, shifted, sum};
+use crate::fault::{DetailKind, Fault, FaultKind};
+use crate::incidents::{Found, begin_together};
+use crate::operations::Operation;
+use crate::origin::{fails_in_call, passed_on_by};
+use crate::sample::{Sample, StatusCode};
+use executor::QueryError;
+use insights::grid::CELLS;
+use insights::query_text::{equals, one_of};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The share of requests from which a new exception is reported, and that for client errors.
+const EXCEPTION_SHARE_MIN: f64 = 0.01;
+/// Client errors are part of normal traffic, so they need a far higher share.
+const REFUSED_SHARE_MIN: f64 = 0.2;
+/// An outcome is this many times as frequent as before.
+const TIMES_MORE: f64 = 3.0;
+/// Most outcomes that are counted.
+const OUTCOMES_MAX: usize = 8;
+/// Work that failed this often before has another fault too, whose failures must not be counted.
+const FAILED_BEFORE_MIN: f64 = 0.01;
+
+/// An exception, by its index in the sample, or else any client error.
+type Outcome = Option<u16>;
+
+/// Operations, each with how many of its requests have an outcome.
+type Series<'a> = Vec<(&'a Operation, Vec<Cell>)>;
+
+/// The requests of a service that have an outcome.
+struct Candidate<'a> {
+    outcome: Outcome,
+    operations: BTreeSet<&'a Operation>,
+    episode: Episode,
+}
+
+/// Adds faults for new outcomes. One about an exception replaces those about all failures that would mix it with others.
+pub(super) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
+    let sample = evidence.sample;
+    let mut candidates = candidates(inquiry, sample);
+    candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    // A candidate is related to a plain failure finding that covers one of its operations at the same time.
+    let fails = |one: &Found, candidate: &Candidate<'_>| {
+        let Some(fault) = one.fault().filter(|fault| fault.kind == FaultKind::Failure && fault.detail.is_none()) else {
+            return false;
+        };
+        let is_its = |operation: &&Operation| {
+            *operation.service == *fault.reporter()
+                && (fault.operations.is_empty() || fault.operations.contains(&operation.name))
+        };
+        let times = inquiry.times_of(candidate.episode);
+        candidate.outcome.is_some()
+            && fault.called.is_none()
+            && candidate.operations.iter().any(is_its)
+            && !fault.times(times).is_empty()
+    };
+    // Reading the exceptions of a large store takes long, so there they only add what the counts have missed.
+    let is_plain = |one: &Found| {
+        let own: Vec<&Candidate<'_>> = candidates.iter().filter(|candidate| fails(one, candidate)).collect();
+        one.fault().is_some_and(|fault| {
+            let is_alone = matches!(own[..], [only] if only.operations.iter().all(|operation| fault.operations.contains(&operation.name))
+                && begin_together(fault.since, inquiry.grid.time_of(only.episode.from)));
+            let was_calm = (fault.before.affected as f64) < FAILED_BEFORE_MIN * fault.before.figures.requests as f64 || fault.before.affected == 0;
+            !sample.is_complete || fault.only.is_some() || fault.episodes > 1 || (is_alone && was_calm)
+        })
+    };
+    // A failure finding is also kept if it names a value, comes in bursts, or has a single exception after a calm
+    // baseline. Its related candidates are then skipped.
+    let plain: Vec<bool> = found.iter().map(is_plain).collect();
+    let related: Vec<Vec<usize>> = candidates
+        .iter()
+        .map(|candidate| (0..found.len()).filter(|at| fails(&found[*at], candidate)).collect())
+        .collect();
+    let mut replaced = BTreeSet::new();
+    for (candidate, related) in candidates.iter().zip(related).take(OUTCOMES_MAX) {
+        if related.iter().any(|at| plain[*at]) {
+            continue;
+        }
+        let Some(fault) = counted(inquiry, evidence, candidate)? else { continue };
+        // An earlier fault without an exception stays.
+        replaced.extend(related.into_iter().filter(|at| begin_together(found[*at].finding.since(), fault.since)));
+        let operations = candidate.operations.iter().copied().cloned().collect();
+        found
+            .push(Found::of_spans(fault, sample, &operations, &|at| outcome_of(sample, at) == Some(candidate.outcome)));
+    }
+    // Removal runs from the highest index down, so that the remaining indexes stay valid.
+    replaced.into_iter().rev().for_each(|at| _ = found.remove(at));
+    Ok(())
+}
+
+/// What a request's span says of its own accord. The exception of a failed call is that call's fault.
+fn outcome_of(sample: &Sample, at: usize) -> Option<Outcome> {
+    let span = &sample.spans[at];
+    match sample.class(at).is_error {
+        true => span.exception.filter(|_| !fails_in_call(sample, at)).map(Some),
+        false => span.status.is_some_and(StatusCode::is_client_error).then_some(None),
+    }
+}
+
+fn candidates<'a>(inquiry: &Inquiry<'_>, sample: &'a Sample) -> Vec<Candidate<'a>> {
+    // Build a time series for each operation and outcome. Only slices count, because example traces were chosen for
+    // being bad. A trace counts once in each cell.
+    let mut by_outcome: BTreeMap<(&str, Outcome), Series<'_>> = BTreeMap::new();
+    for operation in sample.operations.iter().filter(|operation| operation.is_request()) {
+        let spans = sample.spans_of(operation, inquiry.window()).iter().filter(|at| sample.spans[**at].is_in_slice);
+        let (mut all, mut bad) = (vec![Cell::default(); CELLS], BTreeMap::<Outcome, BTreeSet<(usize, u64)>>::new());
+        for at in spans {
+            let Some(cell) = inquiry.grid.cell_of(sample.spans[*at].start) else { continue };
+            all[cell].all += 1;
+            if let Some(outcome) = outcome_of(sample, *at) {
+                bad.entry(outcome).or_default().insert((cell, sample.spans[*at].trace()));
+            }
+        }
+        for (outcome, traces) in bad {
+            let mut cells = all.clone();
+            traces.into_iter().for_each(|(cell, _)| cells[cell].bad += 1);
+            by_outcome.entry((&operation.service, outcome)).or_default().push((operation, cells));
+        }
+    }
+    let candidate = |((_, outcome), mut series): ((&str, Outcome), Series<'a>)| {
+        // A service and its sidecar report the same requests, so only one source counts: the service, if it is among
+        // them.
+        let proxy = series.iter().map(|(operation, _)| operation.proxy).min()?;
+        // Unknown paths are always refused, so more of them are only more traffic.
+        series
+            .retain(|(operation, cells)| operation.proxy == proxy && (outcome.is_some() || sum(cells).share() < 0.95));
+        let pooled = (0..CELLS).map(|cell| series.iter().fold(Cell::default(), |all, (_, cells)| all.and(cells[cell])));
+        let share_min = if outcome.is_some() { EXCEPTION_SHARE_MIN } else { REFUSED_SHARE_MIN };
+        let find = |cells: Vec<Cell>| {
+            let (episode, before) = shift(cells, inquiry.range_from(), share_min, inquiry.likelier_min)?;
+            (episode.within.share() >= TIMES_MORE * before.share()).then_some(episode)
+        };
+        // One route may stand out where the others have that outcome all the time.
+        let alone = || {
+            series
+                .iter()
+                .filter_map(|(_, cells)| find(cells.clone()))
+                .max_by(|one, other| one.likelier.total_cmp(&other.likelier))
+        };
+        let episode = find(pooled.collect()).or_else(alone)?;
+        let has_risen = |cells: &[Cell]| {
+            sum(&cells[episode.from..episode.until]).share() > 2.0 * sum(&cells[..episode.from]).share()
+        };
+        let operations: BTreeSet<&Operation> =
+            series.iter().filter(|(_, cells)| has_risen(cells)).map(|(one, _)| *one).collect();
+        (!operations.is_empty()).then_some(Candidate { outcome, operations, episode })
+    };
+    by_outcome.into_iter().filter_map(candidate).collect()
+}
+
+fn counted(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    candidate: &Candidate<'_>,
+) -> Result<Option<Fault>, QueryError> {
+    let (sample, times) = (evidence.sample, inquiry.times_of(candidate.episode));
+    let spans = candidate.operations.iter().flat_map(|operation| sample.spans_of(operation, times)).copied();
+    let bad: Vec<usize> = spans.filter(|at| outcome_of(sample, *at) == Some(candidate.outcome)).collect();
+    let Some(example) = bad.last().copied() else { return Ok(None) };
+    let (kind, detail, condition) = match candidate.outcome {
+        Some(exception) => {
+            let (field, name) = &sample.exceptions[usize::from(exception)];
+            (
+                FaultKind::Failure,
+                DetailKind::Exception.of([name.clone()]),
+                format!("status:error {}", equals(field, name)),
+            )
+        }
+        None => {
+            let codes: BTreeSet<StatusCode> = bad.iter().filter_map(|at| sample.spans[*at].status).collect();
+            let field = codes.first().map_or("", |code| code.field());
+            let codes: Vec<Box<str>> =
+                codes.iter().filter(|one| one.field() == field).map(|one| one.code.to_string().into()).collect();
+            let condition = one_of(field, codes.iter().map(|code| &**code));
+            (FaultKind::Refusals, DetailKind::Status.of(codes), condition)
+        }
+    };
+    let all_query = evidence.courses.query_of(candidate.operations.iter().copied());
+    let fault = Fault {
+        operations: candidate.operations.iter().map(|one| one.name.clone()).filter(|name| !name.is_empty()).collect(),
+        passed_on_by: passed_on_by(sample, example, Trouble::Failure),
+        detail: Some(detail),
+        query: format!("{all_query} {condition}"),
+        ..Fault::new(kind, &sample.operation(example).service, all_query, times.start)
+    };
+    // An outcome that was never seen before began with its first span, wherever the sample has a gap.
+    let is_new = |operation: &&Operation| {
+        let before = sample.spans_of(operation, model::TimeRange { end: times.start, ..inquiry.window() });
+        before.iter().all(|at| outcome_of(sample, *at) != Some(candidate.outcome))
+    };
+    let from = if candidate.operations.iter().all(is_new) {
+        sample.unseen_from(inquiry, candidate.episode.from)
+    } else {
+        candidate.episode.from
+    };
+    // The sample says nothing about the time after its last slice, so an episode that covers that slice is counted to
+    // the end.
+    let reaches_end = sample.slices.last().is_some_and(|slice| slice.end <= times.end);
+    let until = if reaches_end { inquiry.grid.last_cell() + 1 } else { candidate.episode.until };
+    let (episode, window) = (Episode { from, until, ..candidate.episode }, inquiry.window());
+    let Some((fault, measured)) = measure_within(inquiry, evidence, fault, (episode, Bursts::ONE), window)? else {
+        return Ok(None);
+    };
+    let (within, before) = (measured.during.cell(), measured.before.cell());
+    // The sample has already passed the full test. The exact counts only confirm it, and need half the usual evidence.
+    let is_clear = within.bad >= BAD_MIN
+        && within.share() >= TIMES_MORE * before.share()
+        && shifted(within, before) >= LIKELIER / 2.0;
+    Ok(is_clear.then(|| measured.of(fault)))
+}

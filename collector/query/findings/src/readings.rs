@@ -1,0 +1,473 @@
+//! Finds faults in metrics: CPU and memory against their limits, backlogs of queues, and targets that are down.
+//!
+//! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
+
+use crate::described::Evidence;
+use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::Found;
+use crate::measured::counted;
+use crate::{FindingsSources, Inquiry};
+use basics::Timestamp;
+use executor::QueryError;
+use insights::NodeKind;
+use insights::grid::CELLS;
+use insights::query_text::of_service;
+use model::{LabelSet, SeriesSource, Value};
+use promql::{Engine, Query, Settings, Steps};
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+/// In the queries, `$` stands for further matchers. For each instance the first query that has it counts.
+const CPU_SHARES: [&str; 2] = [
+    r#"{__name__=~"k8s_container_cpu_limit_utilization(_ratio)?"$}"#,
+    r#"{__name__=~"k8s_pod_cpu_limit_utilization(_ratio)?"$}"#,
+];
+const CPU_LIMITS: [&str; 3] = [
+    r#"{__name__=~"k8s_container_cpu_limit(_cpu)?"$}"#,
+    r#"kube_pod_container_resource_limits{resource="cpu"$}"#,
+    r#"container_spec_cpu_quota{container!="POD"$} / container_spec_cpu_period{container!="POD"$}"#,
+];
+const CPU_SECONDS: [&str; 6] = [
+    "container_cpu_usage_seconds_total",
+    "container_cpu_time_seconds_total",
+    "process_cpu_time_seconds_total",
+    "process_cpu_seconds_total",
+    "jvm_cpu_time_seconds_total",
+    "dotnet_process_cpu_time_seconds_total",
+];
+const CPU_CORES: [&str; 2] =
+    [r#"{__name__=~"container_cpu_usage(_cpu)?"$}"#, r#"{__name__=~"k8s_pod_cpu_usage(_cpu)?"$}"#];
+const MEMORY_SHARES: [&str; 1] = [r#"{__name__=~"k8s_container_memory_limit_utilization(_ratio)?"$}"#];
+const MEMORY_LIMITS: [&str; 4] = [
+    r#"{__name__="k8s_container_memory_limit_bytes"$}"#,
+    r#"kube_pod_container_resource_limits{resource="memory"$}"#,
+    r#"container_spec_memory_limit_bytes{container!="POD"$}"#,
+    r#"{__name__="container_memory_usage_limit_bytes"$}"#,
+];
+/// A container's usage includes the page cache, which fills any limit, so only its working set counts.
+const MEMORY_BYTES: [&str; 4] = [
+    r#"container_memory_working_set_bytes{container!="POD"$}"#,
+    r#"{__name__="k8s_pod_memory_working_set_bytes"$}"#,
+    r#"{__name__="process_memory_usage_bytes"$}"#,
+    r#"{__name__="process_resident_memory_bytes"$}"#,
+];
+/// Each with the labels of its consumer and of its queue.
+const BACKLOGS: [(&str, &str, &str); 4] = [
+    (r#"max by (subscription, topic) ({__name__="outrigger_queue_depth_messages"$})"#, "subscription", "topic"),
+    (r#"max by (queue, vhost) (rabbitmq_queue_messages_ready{queue!=""$})"#, "queue", "queue"),
+    (r#"sum by (consumergroup, topic) ({__name__="kafka_consumergroup_lag"$})"#, "consumergroup", "topic"),
+    (r#"sum by (group, topic) ({__name__="kafka_consumer_group_lag_ratio"$})"#, "group", "topic"),
+];
+const UP: &str = r#"min by (job, instance) ({__name__="up"$})"#;
+/// The labels that tell instances apart.
+const INSTANCE: [&str; 6] = ["job", "instance", "namespace", "pod", "container", "k8s_container_name"];
+
+/// CPU is a finding from this share of the limit, and this many times the usual share. Throttling begins well below the limit.
+const CPU_SHARE_MIN: f64 = 0.5;
+const CPU_TIMES_MORE: f64 = 3.0;
+/// CPU and memory are a finding from this share, if they have grown by this factor.
+pub(super) const FULL_SHARE: f64 = 0.9;
+/// Without the growth, a cache that always fills its limit would be reported.
+const FULL_TIMES_MORE: f64 = 1.25;
+/// A backlog has at least this many messages more than usual, and lasts this long.
+/// A queue is usually empty, so twice its usual depth alone would be reached by a single message.
+const BACKLOG_MIN: f64 = 10.0;
+const BACKLOG_LASTS: Duration = Duration::from_secs(45);
+/// A target is down for this long: one failed scrape is none.
+const DOWN_LASTS: Duration = Duration::from_secs(30);
+/// Values from which the usual one is taken, at least.
+const USUAL_VALUES_MIN: usize = 4;
+/// The shortest step of a query.
+const STEP_MS_MIN: i64 = 15_000;
+/// Most findings of each kind.
+const FOUND_MAX: usize = 30;
+
+/// The values of one instance or queue over the examined time.
+pub(super) struct Reading {
+    kind: FaultKind,
+    service: Box<str>,
+    /// The instance or the queue.
+    subject: Box<str>,
+    query: String,
+    /// Times in milliseconds, ascending, with their values.
+    points: Vec<(i64, f64)>,
+}
+
+/// The readings of a tenant.
+#[derive(Default)]
+pub(super) struct Readings(Vec<Reading>);
+
+/// A series that a query with `$` has found.
+struct Series {
+    labels: LabelSet,
+    query: String,
+    points: Vec<(i64, f64)>,
+}
+
+struct Reader<'a> {
+    inquiry: &'a Inquiry<'a>,
+    metrics: &'a dyn SeriesSource,
+}
+
+impl Readings {
+    /// Without the readings of a query that fails.
+    pub(super) fn read(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>) -> Result<Readings, QueryError> {
+        let Some(metrics) = sources.metrics else { return Ok(Readings::default()) };
+        let reader = Reader { inquiry, metrics };
+        let mut all = Vec::new();
+        let seconds = CPU_SECONDS.map(|name| {
+            let counter = format!(r#"{name}{{container!="POD", state!~"wait|idle", cpu_mode!="iowait"$}}"#);
+            // The second rate is for counters that come only once a minute.
+            format!("sum without (cpu, state, type, cpu_mode, process_cpu_state) (rate({counter}[1m]) or irate({counter}[3m]))")
+        });
+        let cores: Vec<&str> = CPU_CORES.into_iter().chain(seconds.iter().map(String::as_str)).collect();
+        let cpu = reader.shares(&CPU_SHARES, &cores, &CPU_LIMITS);
+        let memory = reader.shares(&MEMORY_SHARES, &MEMORY_BYTES, &MEMORY_LIMITS);
+        let services = Services::of(inquiry, sources, !cpu.is_empty() || !memory.is_empty());
+        for (kind, Series { labels, query, points }) in cpu
+            .into_iter()
+            .map(|one| (FaultKind::Cpu, one))
+            .chain(memory.into_iter().map(|one| (FaultKind::Memory, one)))
+        {
+            let subject =
+                ["pod", "instance", "job"].map(|name| labels.get(name)).into_iter().find(|value| !value.is_empty());
+            all.extend(services.named_by(&labels).map(|service| Reading {
+                kind,
+                service,
+                subject: subject.unwrap_or("").into(),
+                query,
+                points,
+            }));
+        }
+        for (template, consumer, queue) in BACKLOGS {
+            all.extend(reader.series(template, 4 * CELLS).into_iter().map(|Series { labels, query, points }| {
+                Reading {
+                    kind: FaultKind::Backlog,
+                    service: labels.get(consumer).into(),
+                    subject: labels.get(queue).into(),
+                    query,
+                    points,
+                }
+            }));
+        }
+        all.extend(reader.series(UP, 2 * CELLS).into_iter().map(|Series { labels, query, points }| {
+            let service = labels.get("job").rsplit('/').next().unwrap_or("").into();
+            Reading { kind: FaultKind::Down, service, subject: labels.get("instance").into(), query, points }
+        }));
+        // A query that exceeds a limit of its own must not hide all other findings.
+        if let Err(stop) = inquiry.guard.check() {
+            inquiry.count(0, Some(stop.cut_short()?), Default::default());
+            all.clear();
+        }
+        Ok(Readings(all))
+    }
+
+    /// One fault for each kind and service, or queue: that of its worst instance.
+    pub(super) fn faults(&self, inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
+        // A new instance has no past. It is compared with the oldest one of its service.
+        let mut oldest: HashMap<(&str, &str), &Reading> = HashMap::new();
+        for reading in
+            self.0.iter().filter(|one| matches!(one.kind, FaultKind::Cpu | FaultKind::Memory) && one.usual().is_some())
+        {
+            let known = oldest.entry((reading.kind.name(), &reading.service)).or_insert(reading);
+            *known = if reading.points[0].0 < known.points[0].0 { reading } else { known };
+        }
+        let usual_of = |reading: &Reading| {
+            let older = oldest.get(&(reading.kind.name(), &*reading.service));
+            older
+                .filter(|older| {
+                    reading.points.first().is_some_and(|first| first.0 > older.points[USUAL_VALUES_MIN - 1].0)
+                })
+                .unwrap_or(&reading)
+                .usual()
+        };
+        // A target counts as replaced if its series has ended while another target of its job is still up.
+        let mut last_up: HashMap<&str, i64> = HashMap::new();
+        for reading in self.0.iter().filter(|one| one.kind == FaultKind::Down) {
+            if let Some((time_ms, _)) = reading.points.last().filter(|(_, value)| *value > 0.0) {
+                last_up.entry(&reading.service).and_modify(|known| *known = *time_ms.max(known)).or_insert(*time_ms);
+            }
+        }
+        let is_replaced = |reading: &Reading| {
+            reading.kind == FaultKind::Down
+                && last_up.get(&*reading.service) > reading.points.last().map(|(time_ms, _)| time_ms)
+        };
+        // Merge the instances of a service. An ongoing fault wins over an ended one, then the higher value. The other
+        // instances are only named.
+        let mut by_place: BTreeMap<(&str, String), Fault> = BTreeMap::new();
+        for mut fault in
+            self.0.iter().filter_map(|reading| reading.fault(inquiry, usual_of(reading)?, is_replaced(reading)))
+        {
+            let key = (fault.kind.name(), fault.place());
+            if let Some(mut known) = by_place.remove(&key) {
+                let rank =
+                    |fault: &Fault| (fault.until.is_none(), fault.detail.as_ref().map_or(0.0, |detail| detail.value));
+                if rank(&known) >= rank(&fault) {
+                    std::mem::swap(&mut known, &mut fault);
+                }
+                fault
+                    .detail
+                    .iter_mut()
+                    .zip(known.detail)
+                    .for_each(|(own, other)| own.names.extend(other.names.into_iter().take(FOUND_MAX)));
+            }
+            by_place.insert(key, fault);
+        }
+        let mut found: Vec<Found> = Vec::new();
+        for mut fault in by_place.into_values() {
+            if found.iter().filter_map(Found::fault).filter(|known| known.kind == fault.kind).count() == FOUND_MAX {
+                inquiry.has_more = true;
+                continue;
+            }
+            // Attach the service's requests, so that the finding has span statistics for its time.
+            let requests = evidence.courses.requests_of(&fault.service).into_iter();
+            let nameless: Vec<_> = requests
+                .map(|one| crate::operations::Operation { name: "".into(), peer: None, ..one.clone() })
+                .collect();
+            if !nameless.is_empty() {
+                fault.all_query = evidence.courses.query_of(&nameless);
+                fault.query.clone_from(&fault.all_query);
+            }
+            found.extend(counted(inquiry, evidence, fault)?.map(Found::from));
+        }
+        Ok(found)
+    }
+
+    /// Brings a fault's value up to date, and tells whether all values of its service have been good from `from` on. `None` if
+    /// there are none.
+    pub(super) fn is_good(&self, fault: &mut Fault, from: Timestamp) -> Option<bool> {
+        let (kind, queue) = (fault.kind, fault.called.as_ref().map(|queue| &queue.name));
+        let own = self.0.iter().filter(|one| {
+            one.kind == kind && one.service == fault.service && queue.is_none_or(|name| *name == one.subject)
+        });
+        let detail = fault.detail.as_mut()?;
+        let mut is_good = None;
+        for reading in own {
+            let recent = reading.points.iter().filter(|(time_ms, _)| Timestamp::from_millis(*time_ms) >= from);
+            for (_, value) in recent {
+                let is_bad = is_bad(kind, *value, detail.before, Bar::Low);
+                detail.value = if is_bad && reading.query == detail.query { *value } else { detail.value };
+                is_good = Some(is_good.unwrap_or(true) && !is_bad);
+            }
+        }
+        is_good
+    }
+}
+
+/// A fault begins at the high bar and ends below the low one, so a value near one of them does not flap.
+#[derive(Clone, Copy)]
+enum Bar {
+    High,
+    Low,
+}
+
+fn is_bad(kind: FaultKind, value: f64, usual: f64, bar: Bar) -> bool {
+    let from = |least: f64| value >= if matches!(bar, Bar::High) { least } else { usual + (least - usual) * 0.75 };
+    let is_full = from(FULL_SHARE.max(usual * FULL_TIMES_MORE));
+    match kind {
+        FaultKind::Cpu => is_full || from(CPU_SHARE_MIN.max(usual * CPU_TIMES_MORE)),
+        FaultKind::Memory => is_full,
+        FaultKind::Backlog => from((usual + BACKLOG_MIN).max(usual * 2.0)),
+        FaultKind::Down => value == 0.0 && usual > 0.0,
+        FaultKind::Failure
+        | FaultKind::Delay
+        | FaultKind::Refusals
+        | FaultKind::Wait
+        | FaultKind::Missing
+        | FaultKind::Silence
+        | FaultKind::Traffic => false,
+    }
+}
+
+impl Reading {
+    /// The value of the first part of the time, so that neither a long fault nor a leak becomes the norm.
+    fn usual(&self) -> Option<f64> {
+        let first = self.points.get(..(self.points.len() / 4).max(USUAL_VALUES_MIN))?;
+        let mut values: Vec<f64> = first.iter().map(|(_, value)| *value).collect();
+        values.sort_unstable_by(f64::total_cmp);
+        values.get(if self.kind == FaultKind::Down { values.len() - 1 } else { values.len() / 2 }).copied()
+    }
+
+    /// Its latest run of bad values, if that reaches into the range.
+    fn fault(&self, inquiry: &Inquiry<'_>, usual: f64, is_replaced: bool) -> Option<Fault> {
+        let (kind, points) = (self.kind, &self.points);
+        // Start from the latest value above the high threshold, and extend the run both ways while values stay raised.
+        // A backlog is traced further back, to where it began to grow.
+        let last = points.iter().rposition(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
+        let is_raised = |value: f64| {
+            if kind == FaultKind::Backlog { value > usual * 1.5 } else { is_bad(kind, value, usual, Bar::Low) }
+        };
+        let from = points[..last].iter().rposition(|(_, value)| !is_raised(*value)).map_or(0, |calm| calm + 1);
+        let until = last + points[last..].iter().take_while(|(_, value)| is_bad(kind, *value, usual, Bar::Low)).count();
+        let (run, earlier) = (&points[from..until], &points[..from]);
+        let [since, end] = [run.first()?.0, run.last()?.0].map(Timestamp::from_millis);
+        let peak = |points: &[(i64, f64)]| points.iter().map(|(_, value)| *value).fold(0.0, f64::max);
+        // A scheduled job makes the same peak again and again.
+        let peaks = earlier.chunk_by(|one, next| (one.1 * 2.0 > peak(run)) == (next.1 * 2.0 > peak(run)));
+        let recurs =
+            peaks.filter(|part| part[0].1 * 2.0 > peak(run) && is_bad(kind, peak(part), usual, Bar::High)).count() > 1;
+        let is_fault = match kind {
+            FaultKind::Down => end.since(since) >= DOWN_LASTS,
+            // A batch that is being worked off has its peak at its beginning.
+            FaultKind::Backlog => {
+                let top = run.iter().rfind(|(_, value)| *value >= 0.95 * peak(run))?;
+                let first = run.iter().find(|(_, value)| is_bad(kind, *value, usual, Bar::High))?;
+                !recurs && Timestamp::from_millis(top.0).since(Timestamp::from_millis(first.0)) >= BACKLOG_LASTS
+            }
+            // Memory that fills again and again is a leak with restarts, not a scheduled job.
+            _ => !recurs || kind == FaultKind::Memory,
+        };
+        // A backlog grows from some moment between two values.
+        let calm =
+            earlier.last().filter(|_| kind == FaultKind::Backlog).map(|(time_ms, _)| Timestamp::from_millis(*time_ms));
+        let since = calm.map_or(since, |calm| calm.saturating_add(since.since(calm) / 2));
+        let queue = (kind == FaultKind::Backlog).then(|| Called { name: self.subject.clone(), kind: NodeKind::Queue });
+        // A series that ends is no recovery, but an instance that is gone uses no CPU and no memory, and one that was
+        // replaced is not missed.
+        let is_gone = (matches!(kind, FaultKind::Cpu | FaultKind::Memory) || is_replaced)
+            && inquiry.request.range.end.since(end) > Duration::from_secs(120);
+        // A series that is bad from its first value has no known start, unless it is a new instance that was compared
+        // with an older one.
+        let is_seen_to_begin = from > 0 || (self.usual() != Some(usual));
+        (is_fault && is_seen_to_begin && end >= inquiry.request.range.start).then(|| Fault {
+            called: queue,
+            until: (until < points.len() || is_gone).then_some(end),
+            detail: Some(Detail {
+                value: run[run.len() - 1].1,
+                before: usual,
+                query: self.query.clone(),
+                ..DetailKind::Metric.of([self.subject.clone()])
+            }),
+            ..Fault::new(kind, &self.service, of_service(&self.service), since)
+        })
+    }
+}
+
+impl Reader<'_> {
+    /// The series of a query over the examined time, in about `steps` steps and at its end. The steps are the same in each look,
+    /// so that the start of a finding does not move.
+    fn series(&self, template: &str, steps: usize) -> Vec<Series> {
+        let (start, end) = (self.inquiry.compared_from, self.inquiry.request.range.end.min(self.inquiry.guard.now()));
+        let (first_ms, last_ms) = (start.0.div_euclid(1_000_000), end.0.div_euclid(1_000_000));
+        let step_ms =
+            ((last_ms - first_ms) / i64::try_from(steps).unwrap_or(1) + STEP_MS_MIN / 2) / STEP_MS_MIN * STEP_MS_MIN;
+        let step_ms = step_ms.max(STEP_MS_MIN);
+        let (watch, settings) = (self.inquiry.guard.for_series(), Settings::default());
+        let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &settings };
+        let evaluate = |first_ms: i64| {
+            let steps = Steps { first_ms: first_ms.min(last_ms), last_ms, step_ms };
+            let found = Query::parse(&template.replace('$', "")).and_then(|query| engine.range(&query, steps));
+            let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
+            all
+        };
+        // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
+        // adds the value at the end of the range.
+        let mut all = evaluate(first_ms.div_euclid(step_ms) * step_ms);
+        let latest = if all.is_empty() || last_ms % step_ms == 0 { Vec::new() } else { evaluate(last_ms) };
+        let latest: HashMap<LabelSet, f64> =
+            latest.into_iter().filter_map(|one| Some((one.labels, *one.samples.values.first()?))).collect();
+        for one in &mut all {
+            latest.get(&one.labels).into_iter().for_each(|value| one.samples.push(last_ms, *value));
+        }
+        let series = |promql::Series { labels, samples }| {
+            let matchers: String = labels.iter().map(|(name, value)| format!(", {name}={value:?}")).collect();
+            let points =
+                samples.times_ms.into_iter().zip(samples.values).filter(|(_, value)| value.is_finite()).collect();
+            Series { query: template.replace('$', &matchers), labels, points }
+        };
+        all.into_iter().map(series).collect()
+    }
+
+    /// One series for each instance, from the first query that has it.
+    fn by_instance(&self, templates: &[&str]) -> Vec<Series> {
+        let mut all: Vec<Series> = Vec::new();
+        for template in templates {
+            let known: std::collections::HashSet<Instance> = all.iter().map(|one| instance_of(&one.labels).0).collect();
+            let found = self.series(&format!("max by ({}) ({template})", INSTANCE.join(", ")), CELLS);
+            all.extend(found.into_iter().filter(|one| !known.contains(&instance_of(&one.labels).0)));
+        }
+        all
+    }
+
+    /// The share of its limit that each instance uses. Exporters give usage and limits different labels, so they are paired here.
+    fn shares(&self, shares: &[&str], usages: &[&str], limits: &[&str]) -> Vec<Series> {
+        let mut all = self.by_instance(shares);
+        let limits = self.by_instance(limits);
+        let mut by_instance: HashMap<Instance, Vec<&Series>> = HashMap::new();
+        limits.iter().for_each(|limit| by_instance.entry(instance_of(&limit.labels).0).or_default().push(limit));
+        all.iter().for_each(|one| _ = by_instance.remove(&instance_of(&one.labels).0));
+        for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages) } {
+            let (instance, container) = instance_of(&usage.labels);
+            let own = by_instance.get(&instance).into_iter().flatten();
+            // A limit applies if it is for the same container, or if either series names no container. Of several
+            // limits the highest is used, so that the share is not overstated.
+            let own = own.filter(|limit| {
+                [container.as_str(), ""].contains(&instance_of(&limit.labels).1.as_str()) || container.is_empty()
+            });
+            let latest = |limit: &&Series| limit.points.last().map_or(0.0, |(_, value)| *value);
+            let Some(limit) = own
+                .copied()
+                .max_by(|one, other| latest(one).total_cmp(&latest(other)))
+                .filter(|limit| latest(limit) > 0.0)
+            else {
+                continue;
+            };
+            let points = usage
+                .points
+                .iter()
+                .map(|(time_ms, value)| (*time_ms, value / latest(&limit)))
+                .filter(|(_, share)| share.is_finite())
+                .collect();
+            all.push(Series { query: format!("{} / {}", usage.query, latest(&limit)), points, labels: usage.labels });
+        }
+        all
+    }
+}
+
+/// A namespace and a pod, or else a job and an instance.
+type Instance = [String; 2];
+
+/// Also returns the container.
+fn instance_of(labels: &LabelSet) -> (Instance, String) {
+    let names = if labels.get("pod").is_empty() { ["job", "instance"] } else { ["namespace", "pod"] };
+    let container =
+        Some(labels.get("container")).filter(|name| !name.is_empty()).unwrap_or(labels.get("k8s_container_name"));
+    (names.map(|name| labels.get(name).to_owned()), container.to_owned())
+}
+
+/// The services that send logs or spans. The CPU and memory of other workloads are no findings.
+#[derive(Default)]
+struct Services {
+    /// By their names, and by the names of their pods and instances.
+    by_name: HashMap<Box<str>, Box<str>>,
+    by_instance: HashMap<Box<str>, Box<str>>,
+}
+
+impl Services {
+    fn of(inquiry: &Inquiry<'_>, sources: FindingsSources<'_>, is_needed: bool) -> Services {
+        let mut services = Services::default();
+        for snapshot in [sources.logs, sources.spans].into_iter().filter(|_| is_needed) {
+            insights::for_each_stream(snapshot, inquiry.window(), inquiry.guard, &mut |stream| {
+                let id = stream.service_id();
+                let label = inquiry.names.label(&id);
+                for key in ["k8s.pod.name", "service.instance.id"] {
+                    if let Some(Value::Str(instance)) = stream.attribute(key) {
+                        services.by_instance.insert(instance.clone(), label.clone());
+                    }
+                }
+                services.by_name.insert(id.name, label);
+            });
+        }
+        services
+    }
+
+    fn named_by(&self, labels: &LabelSet) -> Option<Box<str>> {
+        let (job, pod) = (labels.get("job").rsplit('/').next().unwrap_or(""), labels.get("pod"));
+        // A pod is named after its workload: `cart-5d8f-x2x7q`.
+        let workloads = pod.rmatch_indices('-').map(|(at, _)| &pod[..at]);
+        let container = instance_of(labels).1;
+        let by_name = [job, &container].into_iter().chain(workloads).find_map(|name| self.by_name.get(name));
+        let by_pod = self.by_instance.get(pod);
+        by_pod.or(by_name).or_else(|| self.by_instance.get(labels.get("instance"))).cloned()
+    }
+}

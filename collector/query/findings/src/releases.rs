@@ -1,0 +1,100 @@
+//! Deployments: a `service.version` that comes after another one of the same service. Also notes which services there
+//! are, and when anything was logged at all.
+
+use crate::Inquiry;
+use basics::Timestamp;
+use executor::QueryError;
+use insights::grid::CELLS;
+use insights::query_text::{equals, of_service};
+use insights::versions::{FirstTimes, VERSION_FIELD, keep_earlier, scan_versions};
+use record_store::Snapshot;
+use std::collections::{BTreeMap, HashMap};
+
+/// Within this many cells from the start, every running version has sent something; one that appears later is new.
+/// A version first seen before that is not reported, so a deployment in those cells is missed.
+const SOON: usize = CELLS / 10;
+
+/// A version that was seen for the first time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Release {
+    /// The service.
+    pub service: Box<str>,
+    /// Its new version.
+    pub version: Box<str>,
+    /// When its first record or span was.
+    pub time: Timestamp,
+    /// The query for its records.
+    pub query: String,
+}
+
+/// Service and version, with the time of the first record.
+type First = BTreeMap<(Box<str>, Box<str>), i64>;
+
+/// What the time looked like as a whole.
+#[derive(Debug)]
+pub(super) struct Course {
+    /// All releases in the examined time, the earliest first. The first version of a service is not one: it may have
+    /// been there long before.
+    pub(super) releases: Vec<Release>,
+    pub(super) logged: Logged,
+    /// The cells that have a log record or a span of any sender.
+    pub(super) heard: [bool; CELLS],
+}
+
+/// The log records of all senders.
+#[derive(Debug)]
+pub(super) struct Logged {
+    /// The cells that have any. In the others, no trouble could have been logged.
+    pub(super) cells: [bool; CELLS],
+    /// How many there are.
+    pub(super) records: u64,
+}
+
+/// Also sets the names of the inquiry's services.
+pub(super) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapshot) -> Result<Course, QueryError> {
+    let mut senders = FirstTimes::new();
+    let scanned = inquiry.scanned;
+    let logged = Logged { cells: add_senders(inquiry, logs, &mut senders)?, records: inquiry.scanned - scanned };
+    let traced = add_senders(inquiry, spans, &mut senders)?;
+    let heard = std::array::from_fn(|cell| logged.cells[cell] || traced[cell]);
+    inquiry.names = senders.keys().map(|(service, _)| service).collect();
+    let mut first = First::new();
+    for ((service, version), time) in senders {
+        let Some(version) = version else { continue };
+        keep_earlier(first.entry((inquiry.names.label(&service), version)).or_insert(time), time);
+    }
+    // What ran all along is seen soon.
+    let seen_late = inquiry.grid.time_of(SOON).0;
+    Ok(Course { releases: later_ones(&first, seen_late), logged, heard })
+}
+
+/// Adds the senders of one signal, and returns the cells that have records.
+fn add_senders(
+    inquiry: &mut Inquiry<'_>,
+    snapshot: &Snapshot,
+    senders: &mut FirstTimes,
+) -> Result<[bool; CELLS], QueryError> {
+    let scan = scan_versions(snapshot, inquiry.grid, inquiry.window(), senders, inquiry.guard)?;
+    inquiry.count(scan.scanned, scan.cut_short, scan.work);
+    Ok(scan.heard)
+}
+
+fn later_ones(all: &First, seen_late: i64) -> Vec<Release> {
+    let mut began: HashMap<&str, i64> = HashMap::new();
+    for ((service, _), time) in all {
+        began.entry(service).and_modify(|first| *first = *time.min(first)).or_insert(*time);
+    }
+    let later = all.iter().filter(|((service, _), time)| {
+        began.get(&**service).is_some_and(|began| **time > *began && **time >= seen_late)
+    });
+    let mut releases: Vec<Release> = later
+        .map(|((service, version), time)| Release {
+            service: service.clone(),
+            version: version.clone(),
+            time: Timestamp(*time),
+            query: format!("{} {}", of_service(service), equals(VERSION_FIELD, version)),
+        })
+        .collect();
+    releases.sort_by_key(|release| release.time);
+    releases
+}

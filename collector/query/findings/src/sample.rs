@@ -1,0 +1,274 @@
+//! A sample of whole traces with their log lines, for everything that counts by operation cannot show.
+//!
+//! A small store is read completely. Of a large one, a few short slices of time are read, closer together towards the end, and
+//! then the traces of some examples.
+//!
+//! Always true:
+//! - rates are taken from slices only, since examples were chosen for being bad;
+//! - a span that reaches beyond its slice is not `is_whole`, since its children may be missing.
+//!
+//! Start at [`Sample::read`]. [`tree`] has the relations between spans.
+
+mod lines;
+mod spans;
+mod tree;
+
+pub(super) use lines::{SampledLine, shape_key};
+pub(super) use spans::{SampledSpan, StatusCode};
+
+use crate::episodes::whole;
+use crate::operations::{Courses, Example, Operation, spread};
+use crate::{FindingsSources, Inquiry};
+use basics::{Reservation, TextHash, Timestamp};
+use executor::QueryError;
+use executor::scanning::{of_id, scan_all};
+use insights::grid::CELLS;
+use model::{Filter, SpanKind, TimeRange, TraceId};
+use record_store::Snapshot;
+use record_store::traffic::{Classes, SpanClass};
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+/// Up to this many spans are all read. Two log records count as one span.
+const WHOLE_SPANS_MAX: u64 = 200_000;
+/// The spans of a slice: half a row group.
+const SLICE_SPANS: f64 = 8_000.0;
+/// A shorter slice has few whole traces.
+const SLICE_MIN: Duration = Duration::from_secs(2);
+/// The slices end this many cells before the end.
+const SLICE_DISTANCES: [usize; 6] = [0, 1, 3, 10, 30, 90];
+/// The other spans and the log lines of a request may still be on their way for this long.
+const SETTLE: Duration = Duration::from_secs(15);
+/// The spans of an example's trace are looked for this long before and after it, in case clocks differ.
+const AROUND_EXAMPLE: Duration = Duration::from_secs(30);
+/// The producers of this many messages of an operation are looked for, this far back, when they are not in a slice.
+const PRODUCERS_MAX: usize = 12;
+const PRODUCER_LOOKBACK: Duration = Duration::from_secs(30 * 60);
+/// Consumers whose producers are looked for.
+const CONSUMERS_MAX: usize = 4;
+
+/// Stands for no span.
+const NONE: u32 = u32::MAX;
+
+/// Spans and log lines. A span is named by its index in `spans`.
+#[derive(Debug, Default)]
+pub(super) struct Sample {
+    pub(super) spans: Vec<SampledSpan>,
+    pub(super) lines: Vec<SampledLine>,
+    /// The text of one line for each [`SampledLine::statement`].
+    pub(super) statements: HashMap<u64, Box<str>, TextHash>,
+    /// Exceptions, each as the field that names it and its type.
+    pub(super) exceptions: Vec<(&'static str, Box<str>)>,
+    /// The times that were read completely, ascending.
+    pub(super) slices: Vec<TimeRange>,
+    /// All of the examined time was read.
+    pub(super) is_complete: bool,
+    /// Requests that ended later may lack spans or lines.
+    pub(super) settled: i64,
+    pub(super) operations: Vec<Operation>,
+    numbers: HashMap<Operation, usize>,
+    /// The spans of each operation, the earliest first.
+    by_operation: Vec<Vec<usize>>,
+    classes: Classes,
+    /// The operation of each class.
+    of_class: Vec<usize>,
+    by_key: HashMap<u64, u32, TextHash>,
+    tree: tree::Tree,
+    memory: Vec<Reservation>,
+}
+
+impl Sample {
+    /// Reads the slices, with further ones in the cells `wanted`. The sample is empty if they could not all be read.
+    pub(super) fn read(
+        inquiry: &mut Inquiry<'_>,
+        sources: FindingsSources<'_>,
+        courses: &Courses,
+        log_records: u64,
+        wanted: &[usize],
+    ) -> Result<Sample, QueryError> {
+        let settled = inquiry.guard.now().saturating_sub(SETTLE);
+        // A complete read may take at most a quarter of the free query memory.
+        let affordable = inquiry.guard.free_bytes() / (4 * spans::SPAN_BYTES);
+        let is_complete = courses.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
+        let slices = match is_complete {
+            true => vec![inquiry.window()],
+            false => slices(inquiry, courses, log_records, wanted, settled),
+        };
+        let mut sample = Sample { is_complete, settled: settled.0, ..Sample::default() };
+        for slice in slices.iter().filter(|_| !courses.all.is_empty()) {
+            if !sample.add_spans(inquiry, sources.spans, &Filter::All, *slice, Some(*slice))? {
+                return Ok(Sample::default());
+            }
+        }
+        // Without some of the lines, the others would seem to be all there is.
+        for slice in slices.iter().filter(|_| log_records > 0 && !courses.all.is_empty()) {
+            if !lines::add(&mut sample, inquiry, sources.logs, *slice)? {
+                sample.lines.clear();
+                break;
+            }
+        }
+        sample.slices = slices;
+        sample.link();
+        sample.add_producers(inquiry, sources.spans)?;
+        Ok(sample)
+    }
+
+    /// Adds the traces of examples.
+    ///
+    /// Each is looked for only around its own time: the filters of ids err now and then, so that a search for many ids in
+    /// all the time would read a share of all spans.
+    pub(super) fn add_examples(
+        &mut self,
+        inquiry: &mut Inquiry<'_>,
+        spans: &Snapshot,
+        examples: &[Example],
+    ) -> Result<(), QueryError> {
+        let mut by_times: BTreeMap<(Timestamp, Timestamp), Vec<Filter>> = BTreeMap::new();
+        for example in examples {
+            // Rounded, so that the examples of one cell share a search.
+            let took = Duration::from_nanos(example.nanos.unsigned_abs());
+            let margin =
+                AROUND_EXAMPLE * u32::try_from(1 + took.as_secs() / AROUND_EXAMPLE.as_secs() * 4).unwrap_or(u32::MAX);
+            let start = inquiry.grid.time_of(example.cell).saturating_sub(margin);
+            let end = inquiry.grid.time_of(example.cell + 1).saturating_add(margin);
+            by_times.entry((start, end)).or_default().extend(TraceId::new(example.trace).map(of_id));
+        }
+        for ((start, end), of_any) in by_times {
+            self.add_spans(inquiry, spans, &Filter::Or(of_any), TimeRange { start, end }, None)?;
+        }
+        if !examples.is_empty() {
+            self.link();
+        }
+        Ok(())
+    }
+
+    /// Messages that wait long were sent before their slice. Looks up the producers of consumers that have lost them lately.
+    fn add_producers(&mut self, inquiry: &mut Inquiry<'_>, spans: &Snapshot) -> Result<(), QueryError> {
+        let Some(recent) = self.slices.iter().nth_back(1).map(|slice| slice.start) else { return Ok(()) };
+        let consumers = (0..self.operations.len()).filter(|one| self.operations[*one].kind == SpanKind::Consumer);
+        let orphans_of = |operation: usize| {
+            let all = self.by_operation[operation].iter().copied();
+            let (late, early): (Vec<usize>, Vec<usize>) = all.partition(|at| self.spans[*at].start >= recent.0);
+            let orphans: Vec<usize> = late.iter().copied().filter(|at| self.producer(*at).is_none()).collect();
+            // A consumer whose earlier messages had no producer either is probably not linked to one, and is not worth
+            // a search.
+            let were_paired = early.iter().any(|at| self.producer(*at).is_some());
+            (were_paired && orphans.len() * 2 > late.len()).then(|| spread(orphans, PRODUCERS_MAX))
+        };
+        let orphans = consumers.filter_map(orphans_of).take(CONSUMERS_MAX).flatten();
+        let of_any: Vec<Filter> = orphans.filter_map(|at| TraceId::new(self.spans[at].trace_id)).map(of_id).collect();
+        if !of_any.is_empty() {
+            let range = TimeRange { start: recent.saturating_sub(PRODUCER_LOOKBACK), ..inquiry.window() };
+            self.add_spans(inquiry, spans, &Filter::Or(of_any), range, None)?;
+            self.link();
+        }
+        Ok(())
+    }
+
+    /// Adds the spans of a slice, or else whole traces. False if they could not all be read.
+    fn add_spans(
+        &mut self,
+        inquiry: &mut Inquiry<'_>,
+        snapshot: &Snapshot,
+        filter: &Filter,
+        range: TimeRange,
+        slice: Option<TimeRange>,
+    ) -> Result<bool, QueryError> {
+        let mut scan = scan_all(snapshot, filter, range, inquiry.guard, || Ok(spans::Reader::new()))?;
+        if !inquiry.count(0, scan.cut_short, scan.work) {
+            return Ok(false);
+        }
+        self.memory.append(&mut scan.memory);
+        for read in scan.outputs {
+            let classes = self.classes.absorb(&read.classifier.classes);
+            let exceptions: Vec<u16> =
+                read.exceptions.into_iter().map(|one| spans::number_of(&mut self.exceptions, one)).collect();
+            self.by_key.reserve(read.spans.len());
+            for mut span in read.spans {
+                span.class = classes[span.class as usize];
+                span.exception = span.exception.map(|number| exceptions[usize::from(number)]);
+                span.is_in_slice = slice.is_some();
+                span.is_whole = slice.is_none_or(|slice| span.end() <= slice.end.0 || self.is_complete);
+                let next = u32::try_from(self.spans.len()).expect("the sample is limited");
+                // An example's trace may repeat spans of a slice. The first copy is kept, so it still counts for rates,
+                // and becomes whole.
+                match span.key.map_or(next, |key| *self.by_key.entry(key).or_insert(next)) {
+                    known if known < next => self.spans[known as usize].is_whole |= span.is_whole,
+                    _ => self.spans.push(span),
+                }
+            }
+        }
+        for class in (0..).take(self.classes.len()).skip(self.of_class.len()) {
+            let (operation, next) = (Operation::of(&self.classes[class], &inquiry.names), self.operations.len());
+            self.of_class.push(*self.numbers.entry(operation.clone()).or_insert(next));
+            self.operations.extend((self.numbers.len() > next).then_some(operation));
+        }
+        Ok(true)
+    }
+
+    /// The class of a span.
+    pub(super) fn class(&self, at: usize) -> &SpanClass {
+        &self.classes[self.spans[at].class]
+    }
+
+    /// The index of a span's operation in `operations`.
+    pub(super) fn number(&self, at: usize) -> usize {
+        self.of_class[self.spans[at].class as usize]
+    }
+
+    /// The operation of a span.
+    pub(super) fn operation(&self, at: usize) -> &Operation {
+        &self.operations[self.number(at)]
+    }
+
+    /// The spans of an operation that began in a range, the earliest first.
+    pub(super) fn spans_of(&self, operation: &Operation, range: TimeRange) -> &[usize] {
+        let all = self.numbers.get(operation).map_or(&[][..], |number| &self.by_operation[*number]);
+        let [from, until] =
+            [range.start, range.end].map(|time| all.partition_point(|at| self.spans[*at].start < time.0));
+        &all[from..until.max(from)]
+    }
+
+    /// The span with a key.
+    pub(super) fn span_with(&self, key: u64) -> Option<usize> {
+        self.by_key.get(&key).map(|at| *at as usize)
+    }
+
+    /// The first cell in which something may have begun that the sample first shows in `cell`.
+    pub(super) fn unseen_from(&self, inquiry: &Inquiry<'_>, cell: usize) -> usize {
+        let before = self.slices.iter().rev().find(|slice| slice.end <= inquiry.grid.time_of(cell));
+        before.and_then(|slice| inquiry.grid.cell_of(slice.end.0)).filter(|_| !self.is_complete).unwrap_or(cell)
+    }
+}
+
+/// Each slice is at the end of its cell, and is as long as [`SLICE_SPANS`] take there.
+fn slices(
+    inquiry: &Inquiry<'_>,
+    courses: &Courses,
+    log_records: u64,
+    wanted: &[usize],
+    settled: Timestamp,
+) -> Vec<TimeRange> {
+    let mut counts = [0u64; CELLS];
+    courses.all.values().flat_map(|course| course.counts()).for_each(|(cell, _, stored)| counts[cell] += stored);
+    let (grid, end) = (inquiry.grid, inquiry.grid.end().min(settled));
+    // Distances count only cells with spans, so that no slice is wasted on a gap in the data.
+    let busy: Vec<usize> = (0..CELLS).filter(|cell| counts[*cell] > 0 && grid.time_of(*cell) < end).collect();
+    let per_span = 1.0 + log_records as f64 / 2.0 / courses.spans.max(1) as f64;
+    let spaced = SLICE_DISTANCES.iter().filter_map(|distance| busy.get(busy.len().saturating_sub(distance + 1)));
+    let slice_of = |cell: &usize| {
+        // The last cell is not full yet.
+        let usual = counts[*cell].max(counts[cell.saturating_sub(1)]) as f64 * per_span;
+        let length = Duration::from_nanos(whole(grid.width() as f64 * SLICE_SPANS / usual.max(1.0))).max(SLICE_MIN);
+        let end = grid.time_of(cell + 1).min(end);
+        TimeRange { start: end.saturating_sub(length), end }.intersect(inquiry.window())
+    };
+    let mut slices: Vec<TimeRange> = spaced.chain(wanted).map(slice_of).filter(|slice| !slice.is_empty()).collect();
+    slices.sort_by_key(|slice| slice.start);
+    slices.dedup_by(|next, known| {
+        let is_one = next.start <= known.end;
+        known.end = if is_one { known.end.max(next.end) } else { known.end };
+        is_one
+    });
+    slices
+}

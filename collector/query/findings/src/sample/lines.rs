@@ -1,0 +1,149 @@
+//! Reads the log lines of a sample, and tells which statement of its program wrote each.
+
+use super::Sample;
+use super::spans::Attributes;
+use crate::Inquiry;
+use basics::TextHash;
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::{QueryError, QueryGuard};
+use model::{Field, Filter, Level, Severity, TimeRange, Value};
+use record_store::traffic::key_of;
+use record_store::{RecordColumns, Snapshot};
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use text_index::Splitter;
+
+/// The attributes with the line of source code that logged.
+const LINE_KEYS: [&str; 2] = ["code.line.number", "code.lineno"];
+/// The endings of source files, as loggers write them before a line number.
+const SOURCE_ENDINGS: [&str; 12] =
+    [".py", ".go", ".rs", ".java", ".kt", ".js", ".ts", ".rb", ".cs", ".php", ".cc", ".cpp"];
+/// A statement is known by the beginning of its message: these bytes,
+const BEGINNING_BYTES: usize = 160;
+/// and of their words these, up to the first value. Later words may be names.
+const WORDS: std::ops::Range<usize> = 3..8;
+
+/// A log record that belongs to a span.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SampledLine {
+    /// The key of its span.
+    pub(crate) span_key: u64,
+    pub(crate) time: i64,
+    /// Equal for the lines of one statement.
+    pub(crate) statement: u64,
+    /// For a warning or an error, its [`shape_key`].
+    pub(crate) trouble: Option<u64>,
+}
+
+/// Stands for a shape.
+pub(crate) fn shape_key(shape: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    shape.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Adds the lines of a slice. False if they could not all be read.
+pub(super) fn add(
+    sample: &mut Sample,
+    inquiry: &mut Inquiry<'_>,
+    logs: &Snapshot,
+    slice: TimeRange,
+) -> Result<bool, QueryError> {
+    // The reader skips the other records too, but a database would send them.
+    let mut scan = scan_all(logs, &Filter::Exists(Field::SpanId), slice, inquiry.guard, || Ok(Reader::default()))?;
+    sample.memory.append(&mut scan.memory);
+    for mut read in scan.outputs {
+        sample.lines.append(&mut read.lines);
+        sample.statements.extend(read.statements);
+    }
+    Ok(inquiry.count(0, scan.cut_short, scan.work))
+}
+
+#[derive(Default)]
+struct Reader {
+    lines: Vec<SampledLine>,
+    statements: HashMap<u64, Box<str>, TextHash>,
+    splitter: Splitter,
+}
+
+impl ParallelAccumulator for Reader {
+    type Output = Reader;
+
+    fn finish(self) -> Reader {
+        self
+    }
+}
+
+impl Accumulator for Reader {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.span_ids();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, span_ids) = (matches.columns(), matches.columns().span_ids());
+        let rows: Vec<usize> = matches.rows().filter(|row| span_ids.value(*row) != [0; 8]).collect();
+        if rows.is_empty() {
+            return guard.spend(matches.count());
+        }
+        held.take((rows.len() * 3 * size_of::<SampledLine>()) as u64)?;
+        columns.touch_message();
+        let (trace_ids, times, severities) = (columns.trace_ids(), columns.batch().times(), columns.severity());
+        let source_lines = Attributes::of(columns.batch(), &LINE_KEYS);
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        for row in rows {
+            let Some(span_key) = key_of(trace_ids.value(row), span_ids.value(row)) else { continue };
+            guard.spend(columns.message_work(row))?;
+            let message = columns.message(row);
+            let beginning = &message[..message.floor_char_boundary(BEGINNING_BYTES)];
+            let statement = statement_of(beginning, source_lines.values(row).next().map(|(_, line)| line));
+            if let Entry::Vacant(unknown) = self.statements.entry(statement) {
+                held.take(2 * ENTRY_BYTES + BEGINNING_BYTES as u64)?;
+                unknown.insert(beginning.into());
+            }
+            let is_trouble = Severity(severities[row]).level() >= Some(Level::Warn);
+            let trouble =
+                is_trouble.then(|| shape_key(self.splitter.split(&message).map_or(&message, |split| split.shape)));
+            self.lines.push(SampledLine { span_key, time: times[row], statement, trouble });
+        }
+        Ok(())
+    }
+}
+
+/// Two statements may log the same words, so their places in the source count, where the record has them.
+fn statement_of(beginning: &str, source_line: Option<Value>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    let mut words = 0;
+    if let Some(Value::Int(line)) = source_line {
+        line.hash(&mut hasher);
+    }
+    // A word with a digit is a value. Among the first words it is skipped, since lines often begin with a time or an
+    // id. Later it ends the key. A source location identifies the statement, and ends the key too.
+    for word in beginning.split_ascii_whitespace() {
+        if !word.bytes().any(|byte| byte.is_ascii_digit()) {
+            word.hash(&mut hasher);
+            words += 1;
+        } else if is_source_location(word) {
+            word.hash(&mut hasher);
+            break;
+        } else if words >= WORDS.start {
+            break;
+        }
+        if words == WORDS.end {
+            break;
+        }
+    }
+    hasher.finish()
+}
+
+/// True for `shop.Orders#42` and `orders.py:42`.
+fn is_source_location(word: &str) -> bool {
+    let word = word.trim_end_matches([':', ']', ')']);
+    let place = word.trim_end_matches(|character: char| character.is_ascii_digit());
+    let is_class = |name: &str| name.contains('.') && name.ends_with(|last: char| last.is_ascii_alphabetic());
+    let is_file = |name: &str| SOURCE_ENDINGS.iter().any(|ending| name.ends_with(ending));
+    place.len() < word.len()
+        && (place.strip_suffix('#').is_some_and(is_class) || place.strip_suffix(':').is_some_and(is_file))
+}

@@ -1,0 +1,220 @@
+//! Finds requests that skip a call, a span or a log line which they used to have, and yet do not fail.
+//!
+//! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation.
+
+use crate::Inquiry;
+use crate::described::Evidence;
+use crate::episodes::{Cell, Episode, shift, sum};
+use crate::fault::{Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::Found;
+use crate::measured::counted;
+use crate::releases::Release;
+use crate::sample::Sample;
+use basics::Timestamp;
+use executor::QueryError;
+use insights::grid::CELLS;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+/// The share of requests that had a step before,
+const USUAL_MIN: f64 = 0.5;
+/// and the part of that share below which it is missing.
+/// A higher value would report small changes in the mix of requests, such as in the hit rate of a cache.
+const PART_MAX: f64 = 0.7;
+/// Most steps that a finding names.
+const NAMED_MAX: usize = 3;
+/// Most services that are reported.
+const SERVICES_MAX: usize = 5;
+/// A deployment this near may have changed any log line.
+const NEAR_RELEASE: Duration = Duration::from_secs(15 * 60);
+
+/// Something that a request does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    /// By the number of its operation.
+    Span(usize),
+    /// By its statement.
+    Line(u64),
+}
+
+/// The requests of one operation in one trace.
+struct Request {
+    operation: usize,
+    cell: usize,
+    /// The first of them.
+    span: usize,
+}
+
+/// A step that the requests of an operation lack.
+struct Missing {
+    operation: usize,
+    step: Step,
+    /// Its bad ones are those without the step.
+    episode: Episode,
+    before: Cell,
+    /// The spans of those requests.
+    lacking: Vec<usize>,
+}
+
+pub(super) fn missing(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    releases: &[Release],
+) -> Result<Vec<Found>, QueryError> {
+    let sample = evidence.sample;
+    let mut by_service: BTreeMap<&str, Vec<Missing>> = BTreeMap::new();
+    for missing in all_missing(inquiry, sample) {
+        let (service, since) =
+            (&*sample.operations[missing.operation].service, inquiry.grid.time_of(missing.episode.from));
+        let is_near = |release: &Release| {
+            *release.service == *service && release.time.since(since).max(since.since(release.time)) <= NEAR_RELEASE
+        };
+        if matches!(missing.step, Step::Span(_)) || !releases.iter().any(is_near) {
+            by_service.entry(service).or_default().push(missing);
+        }
+    }
+    // Each service gets one finding. A removed call takes its log lines and inner spans with it, and these are one
+    // change.
+    let mut services: Vec<Vec<Missing>> = by_service.into_values().collect();
+    services
+        .iter_mut()
+        .for_each(|all| all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier)));
+    services.sort_by(|left, right| right[0].episode.likelier.total_cmp(&left[0].episode.likelier));
+    let mut found = Vec::new();
+    for all in services.iter().take(SERVICES_MAX) {
+        // A call says more than the line that logs it.
+        let is_call =
+            |one: &&Missing| matches!(one.step, Step::Span(number) if sample.operations[number].is_outgoing());
+        let first = all
+            .iter()
+            .filter(is_call)
+            .find(|one| one.episode.likelier * 2.0 >= all[0].episode.likelier)
+            .unwrap_or(&all[0]);
+        let Some(fault) = counted(inquiry, evidence, fault_of(inquiry, evidence, first, all))? else { continue };
+        let lacking = all.iter().filter(|one| one.episode.meets(&first.episode)).flat_map(|one| &one.lacking);
+        found.push(Found::of_requests(fault, lacking.map(|at| &sample.spans[*at])));
+    }
+    Ok(found)
+}
+
+fn fault_of(inquiry: &Inquiry<'_>, evidence: Evidence<'_>, first: &Missing, all: &[Missing]) -> Fault {
+    let sample = evidence.sample;
+    let operation = &sample.operations[first.operation];
+    let name_of = |step: Step| match step {
+        Step::Line(statement) => sample.statements.get(&statement).cloned().unwrap_or_default(),
+        Step::Span(number) => {
+            let span = &sample.operations[number];
+            let callee = || sample.answering(span).or_else(|| Some(span.peer.as_ref()?.name.clone()));
+            span.is_outgoing()
+                .then(callee)
+                .flatten()
+                .map_or(span.name.clone(), |callee| format!("{callee} ({})", span.name).into())
+        }
+    };
+    let is_alike = |one: &&Missing| {
+        one.operation == first.operation
+            && one.step != first.step
+            && matches!(one.step, Step::Span(_)) == matches!(first.step, Step::Span(_))
+    };
+    let names = [first].into_iter().chain(all.iter().filter(is_alike)).take(NAMED_MAX).map(|one| name_of(one.step));
+    let (kind, query) = match first.step {
+        Step::Span(number) => (DetailKind::MissingSpans, evidence.courses.query_of([&sample.operations[number]])),
+        Step::Line(_) => (DetailKind::MissingLines, String::new()),
+    };
+    let [value, before] = [first.episode.within, first.before].map(|lacking| lacking.inverted().share());
+    let starts = || first.lacking.iter().map(|at| Timestamp(sample.spans[*at].start));
+    let later = model::TimeRange { start: inquiry.times_of(first.episode).end, end: Timestamp(sample.settled) };
+    // A few requests that have the step by chance are no recovery.
+    let has_ended = sample.spans_of(operation, later).len() as f64 * (1.0 - value) >= 5.0;
+    Fault {
+        operations: vec![operation.name.clone()],
+        until: starts().max().filter(|_| has_ended),
+        detail: Some(Detail { value, before, query, ..kind.of(names) }),
+        ..Fault::new(
+            FaultKind::Missing,
+            &operation.service,
+            evidence.courses.query_of([operation]),
+            starts().min().unwrap_or(later.start),
+        )
+    }
+}
+
+fn all_missing(inquiry: &Inquiry<'_>, sample: &Sample) -> Vec<Missing> {
+    let (requests, mut steps) = steps_of_requests(inquiry, sample);
+    steps.sort_unstable();
+    steps.dedup();
+    let mut by_operation: HashMap<usize, Vec<usize>> = HashMap::new();
+    requests
+        .iter()
+        .enumerate()
+        .for_each(|(index, request)| by_operation.entry(request.operation).or_default().push(index));
+    // Log lines may come later than spans, or from fewer instances. A request without any line then says nothing.
+    let logging: BTreeSet<(&str, usize)> = steps
+        .iter()
+        .filter(|(_, step, _)| matches!(step, Step::Line(_)))
+        .map(|(operation, _, index)| (&*sample.operations[*operation].service, requests[*index].cell))
+        .collect();
+    let missing = steps.chunk_by(|one, next| (one.0, one.1) == (next.0, next.1)).filter_map(|having| {
+        let (operation, step, _) = having[0];
+        let (own, service) = (&by_operation[&operation], &*sample.operations[operation].service);
+        if having.len() < 5 || having.len() == own.len() {
+            return None;
+        }
+        let counts =
+            |index: &&usize| matches!(step, Step::Span(_)) || logging.contains(&(service, requests[**index].cell));
+        let lacks = |index: usize| having.binary_search(&(operation, step, index)).is_err();
+        let mut cells = vec![Cell::default(); CELLS];
+        for index in own.iter().filter(counts) {
+            let cell = &mut cells[requests[*index].cell];
+            *cell = cell.and(Cell { all: 1, bad: u64::from(lacks(*index)) });
+        }
+        let (episode, before) = shift(cells.clone(), inquiry.range_from(), 1.0 - PART_MAX, inquiry.likelier_min)?;
+        let [now, usual] = [episode.within, before].map(|lacking| lacking.inverted().share());
+        // A step that came and went is not missing.
+        let was_always = sum(&cells[..episode.from]).inverted().share() >= USUAL_MIN;
+        let is_within = |index: &usize| (episode.from..episode.until).contains(&requests[*index].cell) && lacks(*index);
+        let lacking =
+            || own.iter().filter(counts).copied().filter(is_within).map(|index| requests[index].span).collect();
+        (was_always && now < PART_MAX * usual).then(|| Missing { operation, step, episode, before, lacking: lacking() })
+    });
+    missing.collect()
+}
+
+/// The requests that succeeded, and their steps: each as the operation, the step and the index of the request.
+fn steps_of_requests(inquiry: &Inquiry<'_>, sample: &Sample) -> (Vec<Request>, Vec<(usize, Step, usize)>) {
+    let (mut requests, mut steps) = (Vec::<Request>::new(), Vec::new());
+    let mut of_span: Vec<Option<u32>> = vec![None; sample.spans.len()];
+    let own = sample
+        .operations
+        .iter()
+        .enumerate()
+        .filter(|(_, one)| one.is_request() && one.proxy.is_none() && !one.name.is_empty());
+    for (operation, of) in own {
+        let mut by_trace: HashMap<u64, usize, basics::TextHash> = HashMap::default();
+        for at in sample.spans_of(of, inquiry.window()).iter().copied() {
+            let span = &sample.spans[at];
+            // A failed or refused request stops early anyway. A request that was only partly read, or whose spans may
+            // still be arriving, would seem to lack steps.
+            let has_succeeded =
+                !sample.class(at).is_error && !span.status.is_some_and(|status| status.is_client_error());
+            let is_counted = has_succeeded && span.is_in_slice && span.is_whole && span.end() < sample.settled;
+            let Some(cell) = inquiry.grid.cell_of(span.start).filter(|_| is_counted) else { continue };
+            let index = *by_trace.entry(span.trace()).or_insert(requests.len());
+            requests.extend((index == requests.len()).then_some(Request { operation, cell, span: at }));
+            for inner in
+                sample.walk(at, |inner| sample.is_one_service(inner, at) && !sample.operation(inner).is_request())
+            {
+                of_span[inner] = u32::try_from(index).ok();
+                // A pool opens connections now and then.
+                let is_step =
+                    inner != at && sample.class(inner).uncounted.is_none() && sample.class(inner).proxy.is_none();
+                steps.extend(is_step.then(|| (operation, Step::Span(sample.number(inner)), index)));
+            }
+        }
+    }
+    for line in sample.lines.iter().filter(|line| line.trouble.is_none()) {
+        let request = sample.span_with(line.span_key).and_then(|at| of_span[at]).map(|index| index as usize);
+        steps.extend(request.map(|index| (requests[index].operation, Step::Line(line.statement), index)));
+    }
+    (requests, steps)
+}

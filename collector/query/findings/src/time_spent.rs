@@ -1,0 +1,189 @@
+//! Where the additional time of a slow span went.
+//!
+//! Each span below it has an own time, which is compared with the usual own time of its operation. A span that only waits has its
+//! usual own time, and is never the origin. The own time of a call is the time between caller and callee.
+
+use crate::fault::{Detail, DetailKind};
+use crate::operations::{Courses, Operation, spread};
+use crate::origin::{Origin, call_of_step, counted, request_of_attempt};
+use crate::sample::Sample;
+use basics::Timestamp;
+use model::TimeRange;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
+
+/// Spans of an operation from which its usual own time is taken.
+const USUAL_SPANS: usize = 15;
+/// A place, or all places together, must explain this part of the additional time.
+/// A higher share would lose origins in incomplete traces. A lower one would blame ordinary jitter.
+const EXPLAINED_MIN: f64 = 0.4;
+/// A call is repeated if a request makes it at least this often, and this many times as often as usual.
+const REPEATS_MIN: usize = 5;
+const REPEATS_TIMES: usize = 3;
+
+/// What is usual before an episode.
+pub(super) struct Usual<'a> {
+    sample: &'a Sample,
+    courses: &'a Courses,
+    /// When the episode began, and its first cell.
+    since: Timestamp,
+    from_cell: usize,
+    /// By the number of an operation.
+    own_nanos: RefCell<HashMap<usize, Option<i64>>>,
+}
+
+/// Who spent some time.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Place<'a> {
+    Within(&'a str),
+    /// A service, and its callee, which sends spans.
+    Between(&'a str, &'a str),
+    /// A service, and the name of its callee, which sends none.
+    Call(&'a str, &'a str),
+}
+
+impl<'a> Usual<'a> {
+    pub(super) fn before(sample: &'a Sample, courses: &'a Courses, since: Timestamp, from_cell: usize) -> Usual<'a> {
+        Usual { sample, courses, since, from_cell, own_nanos: RefCell::default() }
+    }
+
+    /// Whole spans of an operation from the earlier half of the time before, which a drift has not changed much.
+    fn spans(&self, operation: &Operation) -> Vec<usize> {
+        let before = self.sample.spans_of(operation, TimeRange { start: Timestamp::MIN, end: self.since });
+        let earlier = &before[..before.len().div_ceil(2).max(USUAL_SPANS).min(before.len())];
+        spread(earlier.iter().copied().filter(|at| self.sample.spans[*at].is_whole).collect(), USUAL_SPANS)
+    }
+
+    /// The median duration of an operation; `None` if it is new.
+    pub(super) fn nanos(&self, operation: &Operation) -> Option<i64> {
+        let course = self.courses.of(operation)?;
+        let (before, _) = course.percentile(0..self.from_cell, 50)?;
+        Some(course.usual([50]).map_or(before, |[usual]| usual.min(before)))
+    }
+
+    /// The median own time of a span's operation, or its duration where the sample has none; `None` if it is new.
+    fn own_nanos(&self, at: usize) -> Option<i64> {
+        let operation = self.sample.operation(at);
+        *self.own_nanos.borrow_mut().entry(self.sample.number(at)).or_insert_with(|| {
+            let mut all: Vec<i64> = self.spans(operation).into_iter().map(|span| self.sample.own_nanos(span)).collect();
+            all.sort_unstable();
+            all.get(all.len() / 2).copied().or_else(|| self.nanos(operation))
+        })
+    }
+}
+
+/// The origin of a slow span's delay. `None` if it only did work that always takes that long.
+pub(super) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
+    let sample = usual.sample;
+    let additional = sample.spans[slow].nanos - usual.nanos(sample.operation(slow)).unwrap_or(0);
+    let enough = additional as f64 * EXPLAINED_MIN;
+    let members: Vec<(usize, i64)> =
+        waited_for(sample, slow).into_iter().map(|at| (at, sample.own_nanos(at))).collect();
+    // Repeated calls are tested first. Each of them takes its usual time, so the comparison of self times would find
+    // nothing.
+    if let Some(origin) = repeated(usual, slow, &members, enough) {
+        return Some(origin);
+    }
+    // The additional time of each place, and that of its span with the most.
+    let mut places: BTreeMap<Place<'_>, (i64, (i64, usize))> = BTreeMap::new();
+    // A span with too little time to matter is not worth looking up.
+    for (at, own) in members.into_iter().filter(|(_, own)| *own >= additional / 200) {
+        let more = own - usual.own_nanos(at).unwrap_or(0);
+        if more > 0 {
+            let (sum, most) = places.entry(place_of(sample, at)).or_default();
+            (*sum, *most) = (sum.saturating_add(more), (more, at).max(*most));
+        }
+    }
+    // If self times have hardly grown, the request only took a path that is always slow.
+    if places.values().map(|(sum, _)| *sum as f64).sum::<f64>() < enough {
+        return None;
+    }
+    let (place, (_, (_, at))) = places.into_iter().max_by_key(|(_, (sum, _))| *sum)?;
+    let at = counted(sample, call_of_step(sample, at));
+    let at = request_of_attempt(sample, at).unwrap_or(at);
+    let (operation, request) = (sample.operation(at), sample.request(at));
+    let is_new = usual.nanos(operation).is_none();
+    // A new call has no baseline to be counted against, so it is reported at the request that makes it.
+    Some(match place {
+        Place::Between(_, callee) if !is_new => Origin { callee: Some(callee.into()), ..Origin::at(at) },
+        Place::Call(..) if !is_new => Origin::at(at),
+        // People know the route better than the spans within it, unless the route takes long anyway.
+        _ if request != at && (is_new || is_slower(usual, request)) => {
+            Origin { detail: Some(DetailKind::Span.of([operation.name.clone()])), ..Origin::at(request) }
+        }
+        Place::Within(_) | Place::Between(..) | Place::Call(..) => Origin::at(at),
+    })
+}
+
+fn is_slower(usual: &Usual<'_>, at: usize) -> bool {
+    usual.nanos(usual.sample.operation(at)).is_some_and(|nanos| usual.sample.spans[at].nanos / 3 * 2 >= nanos)
+}
+
+/// A span and those that it waited for. Each call is among them once.
+fn waited_for(sample: &Sample, slow: usize) -> Vec<usize> {
+    let is_waited_for = |at: usize| {
+        // A childless duplicate beside a call would count that call twice. A span that starts after its parent has
+        // ended is background work, which can be seen only within one service, where the clocks agree.
+        let is_copy = sample.operation(at).is_duplicate
+            && sample.parent(at).is_some_and(|above| !sample.operation(above).is_outgoing())
+            && sample.children(at).next().is_none();
+        let is_later =
+            |above: usize| sample.is_one_service(above, at) && sample.spans[at].start > sample.spans[above].end();
+        !is_copy && !sample.parent(at).is_some_and(is_later)
+    };
+    let tops = [slow].into_iter().chain(sample.calls_beside(slow));
+    tops.flat_map(|top| sample.walk(top, is_waited_for)).collect()
+}
+
+fn place_of(sample: &Sample, at: usize) -> Place<'_> {
+    let at = call_of_step(sample, at);
+    let operation = sample.operation(at);
+    if !operation.is_outgoing() {
+        return Place::Within(&operation.service);
+    }
+    match sample.answers(at).pop() {
+        Some(answer) => Place::Between(&operation.service, &sample.operation(answer).service),
+        None => Place::Call(&operation.service, operation.peer.as_ref().map_or(&operation.name, |peer| &peer.name)),
+    }
+}
+
+/// The request that repeats a call far more often than usual, if those calls take `enough` nanoseconds at their usual speed.
+fn repeated(usual: &Usual<'_>, slow: usize, members: &[(usize, i64)], enough: f64) -> Option<Origin> {
+    let sample = usual.sample;
+    let mut by_operation: BTreeMap<&Operation, Vec<usize>> = BTreeMap::new();
+    for (at, _) in
+        members.iter().filter(|(at, _)| sample.operation(*at).is_outgoing() && sample.operation(*at).proxy.is_none())
+    {
+        by_operation.entry(sample.operation(*at)).or_default().push(*at);
+    }
+    let (operation, calls) = by_operation.into_iter().max_by_key(|(_, calls)| calls.len())?;
+    if calls.len() < REPEATS_MIN {
+        return None;
+    }
+    let count_in =
+        |span: usize| waited_for(sample, span).iter().filter(|at| sample.operation(**at) == operation).count();
+    let mut counts: Vec<usize> = usual.spans(sample.operation(slow)).into_iter().map(count_in).collect();
+    counts.sort_unstable();
+    let (median, most) = (*counts.get(counts.len() / 2)?, *counts.last()?);
+    // The application's work between the calls is part of their cost.
+    let spans = || calls.iter().map(|at| &sample.spans[*at]);
+    let each =
+        (spans().map(|span| span.end()).max()? - spans().map(|span| span.start).min()?) as f64 / calls.len() as f64;
+    let are_slower = usual
+        .nanos(operation)
+        .is_some_and(|nanos| spans().map(|span| (span.nanos - nanos) as f64).sum::<f64>() >= 2.0 * enough);
+    // The count is compared with the highest earlier one, so a request whose number of calls always varies is not
+    // reported. If the calls themselves have become much slower, the callee is the origin instead.
+    if calls.len() < REPEATS_TIMES * most || each * ((calls.len() - median) as f64) < enough || are_slower {
+        return None;
+    }
+    // If each call is in a request of its own, the caller above repeats them.
+    let request = sample.request(calls[0]);
+    let request = if calls.iter().all(|at| sample.request(*at) == request) { request } else { slow };
+    let name = operation
+        .peer
+        .as_ref()
+        .map_or_else(|| operation.name.clone(), |peer| format!("{} {}", peer.name, operation.name).into());
+    let detail = Detail { value: calls.len() as f64, before: median as f64, ..DetailKind::Repeats.of([name]) };
+    Some(Origin { detail: Some(detail), ..Origin::at(request) })
+}

@@ -1,0 +1,363 @@
+//! Incidents that are tracked over time. They stay in every result until their recovery is seen, however long that takes.
+//!
+//! Always true:
+//! - a tracked finding keeps its id, its start and its baseline when the examined time has moved past them;
+//! - it ends only when its work is seen to go well. Missing data is not recovery.
+//!
+//! Start at [`merge`]. [`super::life`] decides what is tracked.
+
+mod stored;
+
+use crate::described::{Evidence, sample};
+use crate::episodes::{Cell, LIKELIER_CONFIRMING, is_confirmed};
+use crate::fault::{DetailKind, Fault, FaultKind};
+use crate::incidents::{Finding, Found, Severity, begin_together};
+use crate::measured::{count_matches, measure};
+use crate::messages::{NewPattern, end_of};
+use crate::readings::Readings;
+use crate::stops::count_sent;
+use crate::waits::median_wait;
+use crate::{FindingsSources, Inquiry, QUIET_CASES};
+use basics::Timestamp;
+use executor::QueryError;
+use insights::query_text::of_service;
+use model::{Signal, TimeRange};
+use std::time::Duration;
+
+/// Work must go well for this long, by how often the incident has come back.
+/// The times grow so that a flapping fault stays one open incident, and is not notified again and again.
+const CALM: [Duration; 3] = [Duration::from_secs(2 * 60), Duration::from_secs(10 * 60), Duration::from_secs(30 * 60)];
+/// Rare work is watched for these multiples of that time, until it has enough spans.
+const CALM_TIMES: [u32; 4] = [1, 3, 10, 30];
+/// The slow spans of the last seconds have not ended yet.
+const SETTLE: Duration = Duration::from_secs(15);
+/// The minutes in which a pause of a dismissed finding is looked for.
+const PAUSE_MINUTES: u32 = 10;
+/// Traffic and steps are back at this part of what they were.
+/// It is above the 40% at which a drop in traffic begins, so traffic near that threshold does not flap.
+const BACK_PART: f64 = 0.6;
+
+/// An incident that has been open, with its findings as they were last seen.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TrackedIncident {
+    /// See [`Incident::id`](super::Incident::id).
+    pub id: String,
+    /// The suspect when it was opened.
+    pub service: Box<str>,
+    /// Set when environments were examined apart.
+    pub environment: Option<model::Environment>,
+    /// The highest severity that it has had since.
+    pub severity: Severity,
+    /// When it was last opened.
+    pub opened: Timestamp,
+    /// When it was closed; `None` while it is open.
+    pub closed: Option<Timestamp>,
+    /// A person closed it, so its findings are the new normal.
+    pub is_dismissed: bool,
+    /// How often it has come back soon after it was closed.
+    pub recurrences: u8,
+    /// At least one; the cause first.
+    pub findings: Vec<Finding>,
+}
+
+/// How the work of a finding goes at the end of the range.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Health {
+    Bad,
+    Unknown,
+    /// It has been good since this time.
+    Good(Timestamp),
+}
+
+/// What findings are checked with.
+#[derive(Clone, Copy)]
+pub(super) struct Checks<'a> {
+    pub(super) sources: FindingsSources<'a>,
+    pub(super) evidence: Evidence<'a>,
+    pub(super) readings: &'a Readings,
+}
+
+/// Adds the tracked findings of the range to those that were detected. One that is both keeps its tracked state.
+pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
+    let range = inquiry.request.range;
+    // What an open incident has already must not reopen a closed one.
+    let (open, closed): (Vec<_>, Vec<_>) = checks.sources.tracked.iter().partition(|one| one.closed.is_none());
+    for (incident, tracked) in
+        open.into_iter().chain(closed).flat_map(|one| one.findings.iter().map(move |finding| (one, finding)))
+    {
+        // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
+        let overlaps = |other: &Finding| !other.times().intersect(tracked.times()).is_empty();
+        let is_new = |one: &Found| one.finding.incident().is_empty() && overlaps(&one.finding);
+        let is_same = |one: &Found| is_new(one) && one.finding.is_same_as(tracked);
+        // It takes a minute to see that a fault is limited to one value. The narrower finding then takes over the
+        // tracked one, but only if it is the sole match.
+        let is_refined =
+            |one: &Found| is_new(one) && one.fault().zip(tracked.fault()).is_some_and(|(own, old)| own.refines(old));
+        let may_refine = found.iter().filter(|one| is_same(one) || is_refined(one)).count() == 1;
+        let is_it = |one: &mut Found| is_same(one) || (may_refine && is_refined(one));
+        let detected =
+            found.extract_if(.., is_it).collect::<Vec<Found>>().into_iter().max_by_key(|one| one.finding.times().end);
+        let goes_on = detected.as_ref().is_some_and(|one| one.finding.until().is_none());
+        let calm = CALM[usize::from(incident.recurrences).min(CALM.len() - 1)];
+        let is_silence = tracked.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
+        // Decide when the finding ended; `None` means that it is ongoing.
+        let until = match tracked.until() {
+            // The range lies in the past, and the finding was still ongoing at its end.
+            Some(until) if until >= range.end => None,
+            // An ended finding is back only if it is clearly bad again. One that a person closed must also have paused
+            // since, or it would reopen at once.
+            Some(until) if goes_on && (!incident.is_dismissed || has_paused(inquiry, checks, tracked, until)?) => {
+                Some(until).filter(|_| !matches!(health(inquiry, checks, tracked, CALM[0]), Ok(Health::Bad)))
+            }
+            Some(until) => Some(until),
+            // The first request ends a silence.
+            None if is_silence && detected.is_some() => detected.as_ref().and_then(|one| one.finding.until()),
+            // Apart from that, only a watcher's check may end a finding, so that an ordinary query agrees with the
+            // alert.
+            None if goes_on || checks.sources.watch.is_none() => None,
+            // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
+            // against the stored baseline (decision 0052).
+            None => match health(inquiry, checks, tracked, calm)? {
+                Health::Good(since) => {
+                    Some(detected.as_ref().and_then(|one| one.finding.until()).unwrap_or(since).max(tracked.since()))
+                }
+                Health::Bad | Health::Unknown => None,
+            },
+        };
+        // A finding that has just ended is returned even if its end lies before the range. Otherwise the watcher would
+        // never close it.
+        let is_newly_closed = until.is_some() && tracked.until().is_none();
+        if tracked.since() >= range.end || (until.is_some_and(|until| until < range.start) && !is_newly_closed) {
+            continue;
+        }
+        // The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
+        // statistics are counted again for the right times.
+        let sees_beginning = |one: &Found| {
+            one.finding.since() <= tracked.since() || begin_together(one.finding.since(), tracked.since())
+        };
+        let mut current = match detected {
+            Some(one) if sees_beginning(&one) && one.finding.until() == until => one,
+            detected => {
+                let mut finding =
+                    detected.as_ref().filter(|one| sees_beginning(one)).map_or(tracked, |one| &one.finding).clone();
+                *finding.state().2 = until;
+                let finding = recounted(inquiry, checks, finding)?;
+                detected.map_or_else(|| finding.clone().into(), |one| one.with(finding.clone()))
+            }
+        };
+        // The steps of a metric depend on the length of the range.
+        if let Finding::Fault(fault) = &mut current.finding
+            && fault.detail_of(DetailKind::Metric).is_some()
+        {
+            fault.since = tracked.since();
+        }
+        let (id, of_incident, _) = current.finding.state();
+        (*id, *of_incident) = (tracked.id().to_owned(), incident.id.clone());
+        found.push(current);
+    }
+    Ok(())
+}
+
+impl Finding {
+    /// Whether two findings are about the same trouble, apart from their times.
+    pub(super) fn is_same_as(&self, other: &Finding) -> bool {
+        match (self, other) {
+            (Finding::Fault(own), Finding::Fault(other)) => {
+                let exceptions = own.detail_of(DetailKind::Exception).zip(other.detail_of(DetailKind::Exception));
+                own.place() == other.place()
+                    && own.shares_operation(other)
+                    && exceptions.is_none_or(|(own, other)| own.names == other.names)
+            }
+            // A pattern changes as more shapes join it.
+            (Finding::Pattern(own), Finding::Pattern(other)) => {
+                own.service == other.service && (own.pattern == other.pattern || own.since == other.since)
+            }
+            (Finding::Fault(_), Finding::Pattern(_)) | (Finding::Pattern(_), Finding::Fault(_)) => false,
+        }
+    }
+}
+
+/// A finding with the figures of its time within the examined time, and its old baseline. It stays as it is if they cannot be
+/// counted.
+fn recounted(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, finding: Finding) -> Result<Finding, QueryError> {
+    let times = finding.times().intersect(inquiry.window());
+    if times.is_empty() {
+        return Ok(finding);
+    }
+    Ok(match finding {
+        Finding::Fault(mut fault) => {
+            if let Some(now) = measure(inquiry, checks.evidence, &fault, times, times)? {
+                (fault.during, fault.counted) = (now.during.figures(), times);
+                count_sent(inquiry, checks.evidence, &mut fault)?;
+            }
+            if fault.until.is_none() {
+                checks.readings.is_good(&mut fault, times.start);
+            }
+            Finding::Fault(fault)
+        }
+        Finding::Pattern(mut pattern) => {
+            if let Some((records, _)) = count_matches(inquiry, checks.sources.logs, &pattern.query, times)? {
+                (pattern.records, pattern.counted) = (records, times);
+            }
+            if let Some(filter) = inquiry.parse(&pattern.query, Signal::Logs) {
+                pattern.record = inquiry.newest(checks.sources.logs, filter, times, 1)?.records.pop();
+            }
+            Finding::Pattern(pattern)
+        }
+    })
+}
+
+fn health(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    finding: &Finding,
+    calm: Duration,
+) -> Result<Health, QueryError> {
+    let end = inquiry.request.range.end.saturating_sub(SETTLE);
+    // An instance that keeps crashing is healthy most of the time.
+    let calm = if finding.fault().is_some_and(|fault| fault.episodes > 1) { calm.max(CALM[2]) } else { calm };
+    for times in CALM_TIMES {
+        let recent = TimeRange { start: end.saturating_sub(calm * times), end };
+        // A period that reaches back before the finding would count the healthy time before it as recovery. A silence
+        // is exempt, because its test ignores the time before it.
+        if recent.start < finding.since() && finding.fault().is_none_or(|fault| fault.kind != FaultKind::Silence) {
+            break;
+        }
+        let health = health_in(inquiry, checks, finding, recent)?;
+        if health != Health::Unknown {
+            return Ok(health);
+        }
+    }
+    Ok(Health::Unknown)
+}
+
+/// Whether a finding has gone well for one of the last minutes, after a person closed it.
+fn has_paused(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    finding: &Finding,
+    closed: Timestamp,
+) -> Result<bool, QueryError> {
+    let (range, minute) = (inquiry.request.range, Duration::from_secs(60));
+    let ends = (0..PAUSE_MINUTES).map(|number| range.end.saturating_sub(SETTLE + minute * number));
+    for time in ends.map(|end| TimeRange { start: end.saturating_sub(minute), end }).filter(|time| time.start >= closed)
+    {
+        if let Health::Good(_) = health_in(inquiry, checks, finding, time)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn health_in(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    finding: &Finding,
+    time: TimeRange,
+) -> Result<Health, QueryError> {
+    match finding {
+        Finding::Fault(fault) => health_of_fault(inquiry, checks, fault, time),
+        Finding::Pattern(pattern) => health_of_pattern(inquiry, checks, pattern, time),
+    }
+}
+
+fn health_of_fault(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    fault: &Fault,
+    recent: TimeRange,
+) -> Result<Health, QueryError> {
+    let Checks { evidence, readings, .. } = checks;
+    let good_if = |is_good: Option<bool>| {
+        is_good.map_or(Health::Unknown, |is_good| if is_good { Health::Good(recent.start) } else { Health::Bad })
+    };
+    let per_second = |spans: u64, time: TimeRange| spans as f64 / time.end.since(time.start).as_secs_f64().max(1.0);
+    let mut count = |query_text: &str, range| count_matches(inquiry, evidence.spans, query_text, range);
+    // Each kind has its own test. A wait must have lost three quarters of its increase. A missing log line has no query
+    // to count it with, so it always passes, and ends as soon as the detector stops reporting it.
+    Ok(match fault.kind {
+        FaultKind::Backlog | FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => {
+            good_if(readings.is_good(&mut fault.clone(), recent.start))
+        }
+        FaultKind::Wait => {
+            let halfway =
+                fault.detail.as_ref().map_or(0.0, |detail| detail.before + (detail.value - detail.before) / 4.0);
+            good_if(median_wait(evidence.sample, fault, recent).map(|nanos| (nanos as f64) < halfway))
+        }
+        FaultKind::Silence => {
+            match count(&fault.query, TimeRange { start: recent.start.max(fault.since), ..recent })? {
+                Some((_, times)) => times.first().map_or(Health::Bad, |first| Health::Good(Timestamp(first.0 - 1))),
+                None => Health::Unknown,
+            }
+        }
+        FaultKind::Traffic => {
+            let usual = per_second(fault.before.affected, fault.baseline);
+            good_if(count(&fault.query, recent)?.map(|(spans, _)| per_second(spans, recent) >= BACK_PART * usual))
+        }
+        FaultKind::Missing => {
+            let Some(step) = fault.detail_of(DetailKind::MissingSpans) else { return Ok(Health::Good(recent.start)) };
+            let counts = count(&fault.query, recent)?
+                .zip(count(&step.query, recent)?)
+                .filter(|((requests, _), _)| *requests >= 5);
+            good_if(counts.map(|((requests, _), (steps, _))| steps as f64 >= BACK_PART * step.before * requests as f64))
+        }
+        FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals => {
+            let Some(now) = measure(inquiry, evidence, fault, recent, recent)?.map(|now| now.during.unmasked()) else {
+                return Ok(Health::Unknown);
+            };
+            // A canary that was rolled back has no more spans, while its service goes on.
+            if now.all == 0 && fault.only.is_some() && recent.end.since(recent.start) >= CALM[1] {
+                let others = sample(inquiry, evidence, &of_service(fault.reporter()), recent, 1)?;
+                return Ok(good_if((!others.is_empty()).then_some(true)));
+            }
+            good_if(is_like_before(fault, now))
+        }
+    })
+}
+
+/// Whether recent spans are more like those before a fault than like those during it; `None` if they are too few to tell.
+fn is_like_before(fault: &Fault, now: Cell) -> Option<bool> {
+    let [before, during] = [&fault.before, &fault.during].map(|of| Cell { all: of.figures.requests, bad: of.affected });
+    // The figures of a fault that is ending already are diluted.
+    let low = if before.all == 0 { during.smoothed_share() / 20.0 } else { before.smoothed_share() };
+    let high = during.smoothed_share().max(low * 1.4).min(0.9);
+    let low = low.min(high / 1.4);
+    // A sequential probability ratio test: each bad span is evidence for the share during the fault, and each good span
+    // for the share before it. Between the two thresholds the result stays undecided.
+    let for_fault = now.bad as f64 * (high / low).ln() + now.inverted().bad as f64 * ((1.0 - high) / (1.0 - low)).ln();
+    match () {
+        () if for_fault >= LIKELIER_CONFIRMING || is_confirmed(now, before) => Some(false),
+        () => (for_fault <= -LIKELIER_CONFIRMING && now.all >= 3).then_some(true),
+    }
+}
+
+fn health_of_pattern(
+    inquiry: &mut Inquiry<'_>,
+    checks: Checks<'_>,
+    pattern: &NewPattern,
+    recent: TimeRange,
+) -> Result<Health, QueryError> {
+    let Some((records, _)) = count_matches(inquiry, checks.sources.logs, &pattern.query, recent)? else {
+        return Ok(Health::Unknown);
+    };
+    let seconds = |time: TimeRange| time.end.since(time.start).as_secs_f64().max(1.0);
+    let [usual, expected] = [(pattern.before, pattern.baseline), (pattern.records, pattern.counted)]
+        .map(|(records, time)| records as f64 / seconds(time) * seconds(recent));
+    // The message continues if it is above twice its baseline rate and keeps more than a tenth of its increase. One or
+    // two records decide nothing.
+    if records as f64 > (2.0 * usual).max(usual + (expected - usual) / 10.0) {
+        return Ok(if records >= 3 { Health::Bad } else { Health::Unknown });
+    }
+    // A service that has died logs nothing either.
+    let (mut is_alive, latest) = (false, end_of(recent, CALM[0]));
+    for snapshot in [checks.sources.spans, checks.sources.logs] {
+        let filter = inquiry.parse(&of_service(&pattern.service), snapshot.signal()).filter(|_| !is_alive);
+        is_alive |= filter.map_or(Ok(false), |filter| {
+            inquiry.newest(snapshot, filter, latest, 1).map(|found| !found.records.is_empty())
+        })?;
+    }
+    // A rare message may be absent by chance. Several records must have been due, or the longest calm time must have
+    // passed.
+    let is_long_enough = expected >= f64::from(QUIET_CASES) || recent.end.since(recent.start) >= CALM[2];
+    Ok(if is_alive && is_long_enough { Health::Good(recent.start) } else { Health::Unknown })
+}

@@ -1,0 +1,170 @@
+//! The bytes of a tracked incident. docs/formats/tracked-incidents.md draws them.
+
+use super::TrackedIncident;
+use crate::fault::{Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Only};
+use crate::incidents::{Finding, Severity};
+use crate::{NewPattern, Release, SharedValue};
+use basics::Timestamp;
+use engine::{TableReader, TableWriter};
+use insights::{Figures, NodeKind};
+use model::{Environment, ProxyRefusal, TimeRange};
+
+const NODE_KINDS: [NodeKind; 5] =
+    [NodeKind::Service, NodeKind::Database, NodeKind::Cache, NodeKind::Queue, NodeKind::External];
+
+impl TrackedIncident {
+    /// Its stored form.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut out = TableWriter::default();
+        self.write(&mut out);
+        self.environment.iter().for_each(|environment| environment.0.write(&mut out));
+        out.0
+    }
+
+    /// `None` for bytes that [`TrackedIncident::encode`] does not make.
+    pub fn decode(bytes: &[u8]) -> Option<TrackedIncident> {
+        let mut input = TableReader(bytes);
+        let mut incident = TrackedIncident::read(&mut input)?;
+        if !input.0.is_empty() {
+            incident.environment = Some(Environment(Stored::read(&mut input)?));
+        }
+        Some(incident).filter(|incident| input.0.is_empty() && !incident.findings.is_empty())
+    }
+}
+
+trait Stored: Sized {
+    fn write(&self, out: &mut TableWriter);
+    fn read(input: &mut TableReader<'_>) -> Option<Self>;
+}
+
+/// Stores a type as one number.
+macro_rules! as_number {
+    ($($type:ty: $to:expr, $from:expr;)*) => {$(
+        impl Stored for $type {
+            fn write(&self, out: &mut TableWriter) {
+                let to: fn(&$type) -> u64 = $to;
+                out.number(to(self));
+            }
+
+            fn read(input: &mut TableReader<'_>) -> Option<Self> {
+                let from: fn(u64) -> Option<$type> = $from;
+                from(input.number()?)
+            }
+        }
+    )*};
+}
+
+/// Stores these fields of a struct, in this order, which is part of the format. Fields after the semicolon get their defaults.
+macro_rules! as_fields {
+    ($($type:ident { $($field:ident),* $(; $($other:ident),*)? })*) => {$(
+        impl Stored for $type {
+            fn write(&self, out: &mut TableWriter) {
+                $(self.$field.write(out);)*
+            }
+
+            fn read(input: &mut TableReader<'_>) -> Option<Self> {
+                Some($type { $($field: Stored::read(input)?,)* $($($other: Default::default()),*)? })
+            }
+        }
+    )*};
+}
+
+fn index_in<T: PartialEq>(all: &[T], one: &T) -> u64 {
+    all.iter().position(|other| other == one).unwrap_or(0) as u64
+}
+
+fn at<T: Copy>(all: &[T], index: u64) -> Option<T> {
+    all.get(usize::try_from(index).ok()?).copied()
+}
+
+as_number! {
+    u64: |number| *number, Some;
+    u8: |number| (*number).into(), |number| number.try_into().ok();
+    usize: |number| *number as u64, |number| number.try_into().ok();
+    i64: |number| number.cast_unsigned(), |bits| Some(bits.cast_signed());
+    f64: |number| number.to_bits(), |bits| Some(f64::from_bits(bits));
+    bool: |is_true| (*is_true).into(), |number| at(&[false, true], number);
+    Timestamp: |time| time.0.cast_unsigned(), |bits| Some(Timestamp(bits.cast_signed()));
+    Severity: |one| index_in(&Severity::ALL, one), |index| at(&Severity::ALL, index);
+    FaultKind: |one| index_in(&FaultKind::ALL, one), |index| at(&FaultKind::ALL, index);
+    DetailKind: |one| index_in(&DetailKind::ALL, one), |index| at(&DetailKind::ALL, index);
+    NodeKind: |one| index_in(&NODE_KINDS, one), |index| at(&NODE_KINDS, index);
+    ProxyRefusal: |one| index_in(&ProxyRefusal::ALL, one), |index| at(&ProxyRefusal::ALL, index);
+}
+
+as_fields! {
+    TrackedIncident { id, service, severity, opened, closed, is_dismissed, recurrences, findings; environment }
+    Fault {
+        id, incident, kind, service, called, caller, refusal, only, operations, since, until, episodes, during, counted, before,
+        baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query
+    }
+    NewPattern { id, incident, is_error, service, pattern, message, since, until, records, counted, before, baseline, shared, query; record }
+    Called { name, kind }
+    Caller { name, is_refused }
+    Only { field, value, others }
+    FaultFigures { figures, slow, affected }
+    Figures { requests, errors, p50_nanos, p95_nanos, p99_nanos }
+    TimeRange { start, end }
+    Release { service, version, time, query }
+    SharedValue { field, value, records, of }
+    Detail { kind, names, value, before, query }
+}
+
+impl Stored for String {
+    fn write(&self, out: &mut TableWriter) {
+        out.text(self.as_bytes());
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        std::str::from_utf8(input.text()?).ok().map(str::to_owned)
+    }
+}
+
+impl Stored for Box<str> {
+    fn write(&self, out: &mut TableWriter) {
+        out.text(self.as_bytes());
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        String::read(input).map(Box::from)
+    }
+}
+
+impl<T: Stored> Stored for Option<T> {
+    fn write(&self, out: &mut TableWriter) {
+        self.is_some().write(out);
+        self.iter().for_each(|value| value.write(out));
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        if bool::read(input)? { T::read(input).map(Some) } else { Some(None) }
+    }
+}
+
+impl<T: Stored> Stored for Vec<T> {
+    fn write(&self, out: &mut TableWriter) {
+        self.len().write(out);
+        self.iter().for_each(|item| item.write(out));
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        (0..input.count()?).map(|_| T::read(input)).collect()
+    }
+}
+
+impl Stored for Finding {
+    fn write(&self, out: &mut TableWriter) {
+        self.fault().is_none().write(out);
+        match self {
+            Finding::Fault(fault) => fault.write(out),
+            Finding::Pattern(pattern) => pattern.write(out),
+        }
+    }
+
+    fn read(input: &mut TableReader<'_>) -> Option<Self> {
+        Some(match bool::read(input)? {
+            false => Finding::Fault(Box::new(Fault::read(input)?)),
+            true => Finding::Pattern(Box::new(NewPattern::read(input)?)),
+        })
+    }
+}

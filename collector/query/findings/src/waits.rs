@@ -1,0 +1,98 @@
+//! Finds messages that wait long: the time from the end of a producer's span to the start of its consumer's.
+//!
+//! That compares two clocks, so only a wait of a second more counts.
+
+use crate::Inquiry;
+use crate::described::Evidence;
+use crate::episodes::{Cell, shift};
+use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
+use crate::incidents::Found;
+use crate::measured::counted;
+use crate::operations::{Operation, rounded_up};
+use crate::sample::Sample;
+use basics::Timestamp;
+use executor::QueryError;
+use insights::grid::CELLS;
+use model::{Peer, SpanKind, TimeRange};
+use std::collections::BTreeMap;
+
+/// A wait is long from this many times the usual 90th percentile, and this much more.
+const TIMES_LONGER: i64 = 3;
+/// The absolute margin keeps a small clock skew between producer and consumer from counting as a wait.
+const LONGER_NANOS: i64 = 1_000_000_000;
+/// The share of messages that must wait long.
+const SHARE_MIN: f64 = 0.5;
+
+pub(super) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
+    let (sample, mut found) = (evidence.sample, Vec::new());
+    let mut by_queue: BTreeMap<(&str, &Option<Peer>), Vec<&Operation>> = BTreeMap::new();
+    for operation in sample.operations.iter().filter(|operation| operation.kind == SpanKind::Consumer) {
+        by_queue.entry((&operation.service, &operation.peer)).or_default().push(operation);
+    }
+    for ((service, queue), mut operations) in by_queue {
+        operations.sort();
+        let waits = waits_of(sample, &operations, inquiry.window());
+        // The baseline is the first quarter of the messages, and at least five, so that a lasting delay does not become
+        // the norm.
+        let Some(usual) = percentile(&waits[..waits.len().div_ceil(4).max(5).min(waits.len())], 90) else { continue };
+        let long = rounded_up(usual.saturating_mul(TIMES_LONGER).max(usual.saturating_add(LONGER_NANOS)));
+        let cell_of = |(at, _): &(usize, i64)| inquiry.grid.cell_of(sample.spans[*at].start).unwrap_or(0);
+        let mut cells = vec![Cell::default(); CELLS];
+        waits.iter().for_each(|wait| {
+            cells[cell_of(wait)] = cells[cell_of(wait)].and(Cell { all: 1, bad: u64::from(wait.1 >= long) })
+        });
+        let Some((episode, _)) = shift(cells, inquiry.range_from(), SHARE_MIN, inquiry.likelier_min) else { continue };
+        let [from, until] =
+            [episode.from, episode.until].map(|cell| waits.partition_point(|wait| cell_of(wait) < cell));
+        let late: Vec<usize> =
+            waits[from..until].iter().filter(|(_, nanos)| *nanos >= long).map(|(at, _)| *at).collect();
+        let start_of = |at: &usize| Timestamp(sample.spans[*at].start);
+        let Some((since, last)) = late.first().map(start_of).zip(late.last().map(start_of)) else { continue };
+        let [value, before] =
+            [&waits[from..until], &waits[..from]].map(|waits| percentile(waits, 50).unwrap_or(0) as f64);
+        // The wait has ended only once three messages have followed the episode.
+        let fault = Fault {
+            called: queue.clone().map(|queue| Called { name: queue.name, kind: queue.kind.into() }),
+            operations: operations.iter().map(|operation| operation.name.clone()).collect(),
+            until: Some(last).filter(|_| waits.len() - until >= 3),
+            detail: Some(Detail { value, before, ..DetailKind::Wait.of([]) }),
+            ..Fault::new(FaultKind::Wait, service, evidence.courses.query_of(operations.iter().copied()), since)
+        };
+        // One batch that is worked off at once is no fault.
+        if last.since(since).as_secs() >= 10
+            && let Some(fault) = counted(inquiry, evidence, fault)?
+        {
+            found.push(Found::of_requests(fault, late.iter().map(|at| &sample.spans[*at])));
+        }
+    }
+    Ok(found)
+}
+
+/// The median wait of a service's sampled messages in a range, in nanoseconds; `None` with fewer than three.
+pub(super) fn median_wait(sample: &Sample, fault: &Fault, range: TimeRange) -> Option<i64> {
+    let is_its = |one: &&Operation| {
+        one.kind == SpanKind::Consumer && one.service == fault.service && fault.operations.contains(&one.name)
+    };
+    let waits = waits_of(sample, &sample.operations.iter().filter(is_its).collect::<Vec<_>>(), range);
+    percentile(&waits, 50).filter(|_| waits.len() >= 3)
+}
+
+/// The spans of consumers with their waits, the earliest first.
+fn waits_of(sample: &Sample, operations: &[&Operation], range: TimeRange) -> Vec<(usize, i64)> {
+    let spans = operations.iter().flat_map(|operation| sample.spans_of(operation, range)).copied();
+    let spans = spans.filter(|at| sample.spans[*at].is_in_slice && !sample.spans[*at].is_scheduled);
+    let wait =
+        |at: usize| Some((at, sample.spans[at].start.saturating_sub(sample.spans[sample.producer(at)?].end()).max(0)));
+    let mut waits: Vec<(usize, i64)> = spans.filter_map(wait).collect();
+    waits.sort_by_key(|(at, _)| sample.spans[*at].start);
+    // A message that is delivered again has waited for its retry, on purpose.
+    let mut seen = std::collections::HashSet::new();
+    waits.retain(|(at, _)| seen.insert((sample.producer(*at), sample.number(*at))));
+    waits
+}
+
+fn percentile(waits: &[(usize, i64)], percent: usize) -> Option<i64> {
+    let mut nanos: Vec<i64> = waits.iter().map(|(_, nanos)| *nanos).collect();
+    nanos.sort_unstable();
+    nanos.get(nanos.len() * percent / 100).copied()
+}
