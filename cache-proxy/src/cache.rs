@@ -18,7 +18,7 @@ use basics::{Clock, MemoryBudget, Timestamp};
 use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};
 use service::auth::Auth;
 use service::clock::random_u64;
-use service::{BackgroundThreads, Connections, Environment, Tasks};
+use service::{BackgroundThreads, Connections, ProcessContext, Tasks};
 use std::sync::Arc;
 
 fn settings_of(config: &NamespaceConfig) -> NamespaceSettings {
@@ -55,11 +55,11 @@ pub(crate) struct Cache {
 impl Cache {
     pub(crate) fn open(
         config: &CacheProxyConfig,
-        environment: &Environment,
+        context: &ProcessContext,
         threads: &Tasks,
         port: u16,
     ) -> Result<Arc<Cache>, CacheProxyError> {
-        let budget = environment.budget.clone();
+        let budget = context.budget.clone();
         let bytes_max = config.keys_bytes_max(budget.limit_bytes());
         let durable_keys = DurableKeys::of(config);
         let has_durable = durable_keys.is_some();
@@ -74,7 +74,7 @@ impl Cache {
             },
             scripts: config.scripts.settings(),
             clients: Arc::clone(&clients),
-            clock: Arc::clone(&environment.clock),
+            clock: Arc::clone(&context.clock),
             durable: durable_keys,
             threads: BackgroundThreads::new("cache long turn"),
             freed: FreedBytes::default(),
@@ -83,22 +83,22 @@ impl Cache {
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
         let near = NearCache::new(&config.namespaces, bytes_max, budget).map(Arc::new);
         let backend = url.map(|url| Backend::new(url, config, near).map(Arc::new)).transpose()?;
-        let durable = has_durable.then(|| Durable::open(environment, threads, &tenants)).transpose()?;
+        let durable = has_durable.then(|| Durable::open(context, threads, &tenants)).transpose()?;
         let server =
             backend.as_ref().map_or_else(|| config.resp.listen.to_string(), |backend| backend.url.address.clone());
         Ok(Arc::new(Cache {
-            services: services(config, &environment.registry),
+            services: services(config, &context.registry),
             tenants,
             anonymous_budget,
-            process_budget: environment.budget.clone(),
+            process_budget: context.budget.clone(),
             durable,
             backend,
             clients,
-            places: Arc::clone(&environment.cache_clients),
-            telemetry: Arc::new(CommandTelemetry::new(server, Arc::clone(&environment.clock))),
-            clock: Arc::clone(&environment.clock),
-            auth: Arc::clone(&environment.auth),
-            since: environment.clock.now(),
+            places: Arc::clone(&context.cache_clients),
+            telemetry: Arc::new(CommandTelemetry::new(server, Arc::clone(&context.clock))),
+            clock: Arc::clone(&context.clock),
+            auth: Arc::clone(&context.auth),
+            since: context.clock.now(),
             run_id: format!("{:016x}{:016x}{:08x}", random_u64(), random_u64(), random_u64() >> 32),
             port,
         }))

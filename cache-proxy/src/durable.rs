@@ -17,7 +17,7 @@ use crate::limits::{CHECKPOINT_BYTES, DURABLE_LOG_BYTES, DURABLE_SEGMENT_BYTES, 
 use crate::tenants::{Tenant, Tenants, Turn};
 use log::Log;
 pub(crate) use log::{Syncing, is_durable};
-use service::{Environment, Tasks, ThreadKind};
+use service::{ProcessContext, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use wal::{Opened, Wal, WalSettings};
@@ -40,17 +40,16 @@ pub(crate) struct Durable {
 impl Durable {
     /// Opens the log, restores the keys in it, and starts its threads.
     pub(crate) fn open(
-        environment: &Environment,
+        context: &ProcessContext,
         threads: &Tasks,
         tenants: &Tenants,
     ) -> Result<Durable, CacheProxyError> {
-        let mut settings = WalSettings::new(environment.data_dir.join("cache/wal"));
+        let mut settings = WalSettings::new(context.data_dir.join("cache/wal"));
         settings.segment_bytes = DURABLE_SEGMENT_BYTES;
         let keys_bytes_max = tenants.shared().settings.memory.bytes_max();
         let full_bytes = DURABLE_LOG_BYTES.max(keys_bytes_max.saturating_mul(4));
         settings.budget_bytes = full_bytes.saturating_add(keys_bytes_max.saturating_mul(2));
-        let Opened { wal, writer, preparer, .. } =
-            wal::open(environment.disk.clone(), settings, environment.salt_seed)?;
+        let Opened { wal, writer, preparer, .. } = wal::open(context.disk.clone(), settings, context.salt_seed)?;
         let durable = Durable::restore(wal, tenants, full_bytes)?;
         threads.thread("cache log", ThreadKind::Writer, move || writer.run()).map_err(CacheProxyError::Thread)?;
         threads.thread("cache files", ThreadKind::Writer, move || preparer.run()).map_err(CacheProxyError::Thread)?;

@@ -10,7 +10,7 @@ use crate::listener::RespListener;
 use crate::maintenance::defragmentation::defragment;
 use crate::{maintenance, metrics};
 use service::{
-    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, MaintenanceLock,
+    AccessControl, BindRequest, DataLock, Listener, ListenerGroup, LocalService, MaintenanceLock, ProcessContext,
     RequestMetrics, Tasks, bind,
 };
 use std::net::SocketAddr;
@@ -37,7 +37,7 @@ pub struct Prepared {
     cache: Arc<Cache>,
     workers: Workers,
     threads: Tasks,
-    environment: Environment,
+    context: ProcessContext,
     lock: DataLock,
     maintenance: MaintenanceLock,
 }
@@ -57,23 +57,23 @@ impl CacheProxy {
     ///
     /// # Errors
     /// When either fails; nothing is left running.
-    pub async fn prepare(config: &CacheProxyConfig, environment: Environment) -> Result<Prepared, CacheProxyError> {
-        let has_credentials = environment.auth.is_configured();
+    pub async fn prepare(config: &CacheProxyConfig, context: ProcessContext) -> Result<Prepared, CacheProxyError> {
+        let has_credentials = context.auth.is_configured();
         if !has_credentials && !config.services.is_empty() {
             return Err(CacheProxyError::NoTokens);
         }
-        let tls = environment.tls.clone();
-        let resp = RespListener::bind(&config.resp.listen, &environment)?;
+        let tls = context.tls.clone();
+        let resp = RespListener::bind(&config.resp.listen, &context)?;
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let dir = environment.data_dir.join(FOLDER);
+        let dir = context.data_dir.join(FOLDER);
         let (lock, maintenance) = (DataLock::take(&dir)?, MaintenanceLock::open(&dir)?);
         let threads = Tasks::new();
         let no_backup = maintenance.hold();
-        let cache = Cache::open(config, &environment, &threads, resp.address().port())?;
+        let cache = Cache::open(config, &context, &threads, resp.address().port())?;
         drop(no_backup);
-        cache::metrics::show(&environment.registry, &cache);
-        let workers = Workers::start(&threads, &cache, &environment.registry)?;
-        Ok(Prepared { http, resp, cache, workers, threads, environment, lock, maintenance })
+        cache::metrics::show(&context.registry, &cache);
+        let workers = Workers::start(&threads, &cache, &context.registry)?;
+        Ok(Prepared { http, resp, cache, workers, threads, context, lock, maintenance })
     }
 
     /// Where it listens, with the real ports.
@@ -115,7 +115,7 @@ impl Prepared {
     }
 
     fn app(&self) -> HttpApp {
-        let Environment { health, registry, .. } = self.environment.clone();
+        let ProcessContext { health, registry, .. } = self.context.clone();
         let metrics = RequestMetrics::new(&registry, "cache_http");
         let api = Api::new(Arc::clone(&self.cache), metrics::turn_seconds(&registry));
         HttpApp { api, health, registry, metrics }
@@ -124,8 +124,8 @@ impl Prepared {
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> CacheProxy {
         let (addresses, app) = (self.addresses(), self.app());
-        let Prepared { http, resp, cache, workers, threads, environment, lock, maintenance } = self;
-        let Environment { guard, auth, server, .. } = environment;
+        let Prepared { http, resp, cache, workers, threads, context, lock, maintenance } = self;
+        let ProcessContext { guard, auth, server, .. } = context;
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
         let served = Arc::clone(&cache);

@@ -7,7 +7,7 @@ use crate::error::CacheProxyError;
 use service::bind::{judge, keep_alive};
 use service::config::ListenAddress;
 use service::tls::Tls;
-use service::{BindError, BindRequest, Environment, Shutdown};
+use service::{BindError, BindRequest, ProcessContext, Shutdown};
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -25,9 +25,9 @@ pub(crate) struct RespListener {
 }
 
 impl RespListener {
-    pub(crate) fn bind(listen: &ListenAddress, environment: &Environment) -> Result<RespListener, CacheProxyError> {
-        let has_credentials = environment.auth.is_configured();
-        let tls = environment.tls.clone();
+    pub(crate) fn bind(listen: &ListenAddress, context: &ProcessContext) -> Result<RespListener, CacheProxyError> {
+        let has_credentials = context.auth.is_configured();
+        let tls = context.tls.clone();
         let address = judge(&BindRequest { key: RESP_KEY, address: listen, has_credentials, tls: tls.clone() })?;
         let cannot = |source: io::Error| explain(address, source);
         let socket = std::net::TcpListener::bind(address).map_err(cannot)?;

@@ -10,7 +10,7 @@ use crate::config::BucketConfig;
 use crate::error::CollectorError;
 use basics::error_chain;
 use bucket::{Bucket, FileCache};
-use service::{Environment, Shutdown};
+use service::{ProcessContext, Shutdown};
 use std::time::Duration;
 
 /// The directory of fetched files, relative to the data directory. It may be deleted at any time.
@@ -34,10 +34,10 @@ pub(crate) struct OpenBucket {
 
 impl OpenBucket {
     /// Opens the client and the cache, and checks the store.
-    pub(crate) async fn open(config: &BucketConfig, environment: &Environment) -> Result<OpenBucket, CollectorError> {
+    pub(crate) async fn open(config: &BucketConfig, context: &ProcessContext) -> Result<OpenBucket, CollectorError> {
         let bucket = Bucket::open(&config.settings()?, &|name| std::env::var(name).ok())?;
-        let dir = environment.data_dir.join(CACHE_DIR);
-        let cache = FileCache::open(&dir, config.cache_size.0, bucket.clone(), environment.disk.clone())?;
+        let dir = context.data_dir.join(CACHE_DIR);
+        let cache = FileCache::open(&dir, config.cache_size.0, bucket.clone(), context.disk.clone())?;
         let mut open = OpenBucket { bucket, cache, config: config.clone(), is_probed: false };
         let probed = tokio::time::timeout(PROBE_WAIT_MAX, open.bucket.probe()).await;
         match probed {

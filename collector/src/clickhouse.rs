@@ -5,7 +5,7 @@ use crate::config::{ClickHouseConfig, CollectorConfig};
 use crate::error::CollectorError;
 use crate::share::Storage;
 use api::KnownCollectors;
-use api_core::peers::Peers;
+use api_core::other_collectors::OtherCollectors;
 use api_types::collectors::{Collector, Collectors};
 use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
@@ -17,7 +17,7 @@ use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
 use pipeline::{Signal, Telemetry, TenantDirectory, open_collector_id};
 use record_store::{PartSettings, RecordStore};
-use service::{BoxFuture, Environment, Shutdown, Tasks};
+use service::{BoxFuture, ProcessContext, Shutdown, Tasks};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,9 +43,9 @@ impl InClickHouse {
     pub(crate) async fn connect(
         config: Option<&ClickHouseConfig>,
         components: &mut Components,
-        environment: &Environment,
+        context: &ProcessContext,
     ) -> Result<Option<InClickHouse>, CollectorError> {
-        let Environment { disk, data_dir, clock, .. } = environment;
+        let ProcessContext { disk, data_dir, clock, .. } = context;
         if is_moving(&**disk, data_dir) {
             return Err(CollectorError::HalfMoved);
         }
@@ -103,7 +103,7 @@ impl InClickHouse {
         sources.fleet.include_families(Box::new(descriptions.clone()));
         let others = Arc::new(Others(presence.clone()));
         components.api.configure(|state| {
-            state.query.peers = Some(others.clone());
+            state.query.other_collectors = Some(others.clone());
             state.collectors = Some(others.clone());
         });
         if is_reachable {
@@ -154,7 +154,7 @@ impl InClickHouse {
 /// All collectors, as the API asks them.
 struct Others(Presence);
 
-impl Peers for Others {
+impl OtherCollectors for Others {
     fn name_of(&self, collector: CollectorId) -> Option<String> {
         self.0.known.lock().iter().find(|one| one.collector == collector).map(|one| one.name.clone())
     }

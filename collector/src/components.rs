@@ -259,8 +259,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
                 Telemetry::Metrics => &metrics.ingest,
             };
             let dir = settings.data_dir.join(FORWARD_DIR);
-            let environment = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
-            let forwarder = Forwarder::new(environment, ingest.clone(), destination.clone(), forwarded_tenants.clone());
+            let context = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
+            let forwarder = Forwarder::new(context, ingest.clone(), destination.clone(), forwarded_tenants.clone());
             forwarded.push(forwarder.route());
             forwarders.push(forwarder);
         }

@@ -20,7 +20,7 @@ use api::Bridges;
 use forwarder::ForwardApi;
 use replication::Folder;
 use scraper::Scraper;
-use service::{BoxFuture, Environment, Health, RequestMetrics, Shutdown, Tasks};
+use service::{BoxFuture, Health, ProcessContext, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -33,7 +33,7 @@ pub struct Prepared {
     components: Components,
     threads: Threads,
     bound: Bound,
-    environment: Environment,
+    context: ProcessContext,
     bridges: BridgesConfig,
     beside: LocalBridges,
     scraper: Scraper,
@@ -88,7 +88,7 @@ impl Prepared {
     /// Days until there is no space for more parts at the current rate; `None` when old parts expire by age first, or
     /// the rate is unknown.
     pub fn storage_left_days(&self) -> Option<f64> {
-        let now = self.environment.clock.now();
+        let now = self.context.clock.now();
         let stores = self.components.signals().into_iter().map(|of| (&*of.store, of.retention));
         let left = record_store::days_left(stores, now).into_iter().flatten();
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
@@ -101,19 +101,9 @@ impl Prepared {
 
     /// Starts serving requests; this cannot fail. Must be called inside a runtime.
     pub fn serve(self) -> Collector {
-        let Prepared {
-            components,
-            threads,
-            bound,
-            environment,
-            bridges,
-            beside,
-            scraper,
-            sign_in,
-            bucket,
-            mut clickhouse,
-        } = self;
-        let Environment { budget, health, registry, .. } = &environment;
+        let Prepared { components, threads, bound, context, bridges, beside, scraper, sign_in, bucket, mut clickhouse } =
+            self;
+        let ProcessContext { budget, health, registry, .. } = &context;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
         metrics::show(
             registry,
@@ -123,12 +113,12 @@ impl Prepared {
                 forwarded: components.forwarded.clone(),
                 alert_receivers: components.alert_receivers.clone(),
                 bucket: bucket.as_ref().map(|bucket| bucket.open.clone()),
-                clock: environment.clock.clone(),
+                clock: context.clock.clone(),
             },
         );
         let (addresses, own_endpoint) = (bound.addresses(), bound.own_endpoint());
         let Addresses { otlp_grpc, otlp_http, web } = addresses;
-        let scheme = if environment.tls.is_some() { "https" } else { "http" };
+        let scheme = if context.tls.is_some() { "https" } else { "http" };
         // An address such as 0.0.0.0 leads nowhere from another machine.
         components
             .book
@@ -148,17 +138,17 @@ impl Prepared {
                 otlp_http,
                 web,
                 queue,
-                has_tls: environment.tls.is_some(),
-                has_credentials: environment.auth.is_configured(),
+                has_tls: context.tls.is_some(),
+                has_credentials: context.auth.is_configured(),
             },
             health: health.clone(),
-            readiness: Readiness::new(&environment, components.log.clone())
+            readiness: Readiness::new(&context, components.log.clone())
                 .with_publisher(components.publisher.clone())
                 .with_clickhouse(clickhouse.as_ref().map(|clickhouse| clickhouse.presence.clone())),
             registry: registry.clone(),
             metrics: RequestMetrics::new(registry, "web"),
         };
-        let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &environment);
+        let listeners = bound.serve(Handlers { otlp: components.otlp.clone(), web }, &context);
         listeners.scrape(scraper);
         let (watch, watch_shutdown) = (Tasks::new(), Shutdown::new());
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
@@ -167,7 +157,7 @@ impl Prepared {
             components.publisher.iter().for_each(|publisher| metrics::show_publisher(registry, publisher.clone()));
         }
         if let Some(clickhouse) = &mut clickhouse {
-            metrics::show_clickhouse(registry, clickhouse.presence.clone(), environment.clock.clone());
+            metrics::show_clickhouse(registry, clickhouse.presence.clone(), context.clock.clone());
             clickhouse.start();
         }
         let own = OwnMetrics {
@@ -176,7 +166,7 @@ impl Prepared {
             history: components.metrics.history.clone(),
             ingest: components.metrics.ingest.clone(),
             rules: components.book.clone(),
-            clock: environment.clock.clone(),
+            clock: context.clock.clone(),
             // Collectors in containers all listen on the same address.
             instance: match (&bucket, &clickhouse) {
                 (Some(bucket), _) => bucket.folder.name().to_string(),
@@ -208,48 +198,48 @@ impl Collector {
     /// When one of these steps fails; nothing is left running.
     pub fn prepare(
         config: &CollectorConfig,
-        environment: Environment,
+        context: ProcessContext,
     ) -> BoxFuture<'_, Result<Prepared, CollectorError>> {
-        Box::pin(Collector::open(config, environment))
+        Box::pin(Collector::open(config, context))
     }
 
-    async fn open(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
-        let bound = Bound::bind(config, &environment)?;
-        let sign_in = SignIn::open(&config.sign_in, &environment)?;
+    async fn open(config: &CollectorConfig, context: ProcessContext) -> Result<Prepared, CollectorError> {
+        let bound = Bound::bind(config, &context)?;
+        let sign_in = SignIn::open(&config.sign_in, &context)?;
         let mut place = None;
         if let Some(bucket) = &config.bucket {
-            let open = OpenBucket::open(bucket, &environment).await?;
-            place = Some((publish::prepare(&open, &environment).await?, open));
+            let open = OpenBucket::open(bucket, &context).await?;
+            place = Some((publish::prepare(&open, &context).await?, open));
         }
-        let Environment { disk, clock, budget, salt_seed, .. } = &environment;
+        let ProcessContext { disk, clock, budget, salt_seed, .. } = &context;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
         let (mut components, mut workers) =
-            components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
+            components::open(config.component_settings(context.data_dir.clone())?, resources)?;
         // Only an interrupted restore leaves an open directory vacant. The next restore would delete what it took in.
-        if replication::is_vacant(&**disk, &environment.data_dir) {
-            return Err(CollectorError::HalfRestored { data_dir: environment.data_dir.clone() });
+        if replication::is_vacant(&**disk, &context.data_dir) {
+            return Err(CollectorError::HalfRestored { data_dir: context.data_dir.clone() });
         }
         log_recovery(&workers.recovery);
-        let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &mut components, &environment).await?;
+        let clickhouse = InClickHouse::connect(config.clickhouse.as_ref(), &mut components, &context).await?;
         let bucket = place.map(|(folder, open)| InBucket { open, folder });
         match &bucket {
-            Some(InBucket { open, folder }) => publish::connect(open, folder, &mut components, &environment).await?,
-            None => publish::start_without_bucket(&components, &environment)?,
+            Some(InBucket { open, folder }) => publish::connect(open, folder, &mut components, &context).await?,
+            None => publish::start_without_bucket(&components, &context)?,
         }
         let storage = bucket
             .as_ref()
             .map(|bucket| Storage::Bucket(bucket.open.bucket.clone()))
             .or(clickhouse.as_ref().map(InClickHouse::storage));
-        share::connect(storage, &components, &mut workers, &environment);
+        share::connect(storage, &components, &mut workers, &context);
         components.book.awaits_own_metrics.store(true, Ordering::Release);
         let threads = Threads::start(&components, workers).await?;
         Ok(Prepared {
-            scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &environment),
+            scraper: Scraper::new(config.scrape.settings(), components.otlp.clone(), &context),
             components,
             threads,
             bound,
-            environment,
+            context,
             bridges: config.bridges.clone(),
             beside: LocalBridges::default(),
             sign_in,
@@ -262,8 +252,8 @@ impl Collector {
     ///
     /// # Errors
     /// As for [`Collector::prepare`].
-    pub async fn start(config: &CollectorConfig, environment: Environment) -> Result<Collector, CollectorError> {
-        Collector::prepare(config, environment).await.map(Prepared::serve)
+    pub async fn start(config: &CollectorConfig, context: ProcessContext) -> Result<Collector, CollectorError> {
+        Collector::prepare(config, context).await.map(Prepared::serve)
     }
 
     /// The addresses it listens on, with the actual ports.

@@ -6,7 +6,7 @@ use crate::config::{CollectorConfig, OTLP_GRPC_KEY, OTLP_HTTP_KEY, WEB_KEY};
 use receivers::SyslogListener;
 use service::config::ListenAddress;
 use service::{
-    AccessControl, BindError, BindRequest, Environment, Listener, ListenerGroup, RequestMetrics, bind, reachable,
+    AccessControl, BindError, BindRequest, Listener, ListenerGroup, ProcessContext, RequestMetrics, bind, reachable,
 };
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -50,9 +50,9 @@ pub(crate) struct Handlers {
 }
 
 impl Bound {
-    pub(crate) fn bind(config: &CollectorConfig, environment: &Environment) -> Result<Bound, BindError> {
-        let tls = &environment.tls;
-        let one = |key, address| bind_one(key, address, config, environment);
+    pub(crate) fn bind(config: &CollectorConfig, context: &ProcessContext) -> Result<Bound, BindError> {
+        let tls = &context.tls;
+        let one = |key, address| bind_one(key, address, config, context);
         let otlp_grpc = one(OTLP_GRPC_KEY, &config.otlp.grpc.listen)?;
         let otlp_http = one(OTLP_HTTP_KEY, &config.otlp.http.listen)?;
         let web = one(WEB_KEY, &config.http.listen)?;
@@ -65,7 +65,7 @@ impl Bound {
             }
         };
         let syslog = config.syslog.iter().enumerate();
-        let syslog = syslog.map(|(index, one)| SyslogListener::bind(one.settings(index), environment));
+        let syslog = syslog.map(|(index, one)| SyslogListener::bind(one.settings(index), context));
         Ok(Bound { otlp_grpc, otlp_http, web, own, syslog: syslog.collect::<Result<_, _>>()? })
     }
 
@@ -85,19 +85,19 @@ impl Bound {
     }
 
     /// Starts serving requests.
-    pub(crate) fn serve(self, handlers: Handlers, environment: &Environment) -> Listeners {
+    pub(crate) fn serve(self, handlers: Handlers, context: &ProcessContext) -> Listeners {
         let listeners = Listeners { otlp: ListenerGroup::new(), web: ListenerGroup::new() };
-        let server = &environment.server;
-        let guard = environment.guard.clone().with_names_in(crate::access::routes_with_names());
-        let front = |table| AccessControl::new(guard.clone(), environment.auth.clone(), table);
+        let server = &context.server;
+        let guard = context.guard.clone().with_names_in(crate::access::routes_with_names());
+        let front = |table| AccessControl::new(guard.clone(), context.auth.clone(), table);
         let otlp_receiver = handlers.otlp.clone();
         let refuse = Arc::new(move |refusal: &_, request: &_| otlp_receiver.refuse(refusal, request));
         let otlp_front = Arc::new(front(Arc::new(access::otlp)).refusing_with(refuse));
-        let web_front = web_front(&handlers.web, environment);
+        let web_front = web_front(&handlers.web, context);
         let otlp = |listener, name, task| {
             let app = OtlpApp {
                 receiver: handlers.otlp.for_listener(),
-                metrics: RequestMetrics::new(&environment.registry, name),
+                metrics: RequestMetrics::new(&context.registry, name),
             };
             listeners.otlp.serve(task, listener, server.clone(), otlp_front.clone(), app);
         };
@@ -136,17 +136,17 @@ fn bind_one(
     key: &'static str,
     address: &ListenAddress,
     config: &CollectorConfig,
-    environment: &Environment,
+    context: &ProcessContext,
 ) -> Result<Listener, BindError> {
-    let has_credentials = environment.auth.is_configured() || config.requires_sign_in(key);
-    bind(BindRequest { key, address, has_credentials, tls: environment.tls.clone() })
+    let has_credentials = context.auth.is_configured() || config.requires_sign_in(key);
+    bind(BindRequest { key, address, has_credentials, tls: context.tls.clone() })
 }
 
 /// The access control of the web UI and the API.
-fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessControl> {
+fn web_front(web: &WebApp, context: &ProcessContext) -> Arc<AccessControl> {
     let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
     let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));
-    let guard = environment.guard.clone().with_names_in(access::routes_with_names());
-    let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
+    let guard = context.guard.clone().with_names_in(access::routes_with_names());
+    let front = AccessControl::new(guard, context.auth.clone(), Arc::new(access::web));
     Arc::new(front.with_sessions(Arc::new(sign_in)).refusing_with(refuse))
 }

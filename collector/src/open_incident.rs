@@ -15,7 +15,7 @@ use http::HeaderValue;
 use incident::{IncidentData, IncidentFile, read_incident};
 use record_store::NewRecords;
 use service::config::{ConfigDuration, ListenAddress};
-use service::{AccessControl, BindRequest, Environment, ListenerGroup, bind};
+use service::{AccessControl, BindRequest, ListenerGroup, ProcessContext, bind};
 use std::io::Read;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -40,32 +40,31 @@ impl OpenIncident {
     ///
     /// # Errors
     /// When the file cannot be read, or the port or the directory cannot be used.
-    pub fn load(input: impl Read, port: u16, environment: &Environment) -> Result<OpenIncident, CollectorError> {
+    pub fn load(input: impl Read, port: u16, context: &ProcessContext) -> Result<OpenIncident, CollectorError> {
         let address = ListenAddress::new("127.0.0.1", port);
         let listener = bind(BindRequest { key: WEB_KEY, address: &address, has_credentials: false, tls: None })?;
         let mut config = CollectorConfig::default();
         let retention = ConfigDuration(RETENTION);
         (config.logs.retention, config.traces.retention, config.metrics.retention) = (retention, retention, retention);
-        let clock = Arc::new(StoppedClock { end: OnceLock::new(), running: environment.clock.clone() });
-        let Environment { disk, budget, salt_seed, .. } = environment;
+        let clock = Arc::new(StoppedClock { end: OnceLock::new(), running: context.clock.clone() });
+        let ProcessContext { disk, budget, salt_seed, .. } = context;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
-        let (mut components, _) =
-            components::open(config.component_settings(environment.data_dir.clone())?, resources)?;
-        let file = Arc::new(fill(&components, input, environment.clock.now())?);
+        let (mut components, _) = components::open(config.component_settings(context.data_dir.clone())?, resources)?;
+        let file = Arc::new(fill(&components, input, context.clock.now())?);
         clock.end.get_or_init(|| file.end);
 
         let address = listener.address();
         components.api.configure(|state| state.incident = Some(file.clone()));
-        let web = WebApp::without_ingestion(&components, &config, address, environment)?;
+        let web = WebApp::without_ingestion(&components, &config, address, context)?;
         let timing = format!("incident;desc={}", file.end.0 / 1_000_000);
         let timing = HeaderValue::try_from(timing).expect("a number is valid in a header");
         let app = ReadOnly { web, timing };
-        let guard = environment.guard.clone().with_names_in(access::routes_with_names());
-        let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
+        let guard = context.guard.clone().with_names_in(access::routes_with_names());
+        let front = AccessControl::new(guard, context.auth.clone(), Arc::new(access::web));
         let front = Arc::new(front.refusing_with(Arc::new(access::refuse_on_web)));
         let listeners = ListenerGroup::new();
-        listeners.serve("API listener", listener, environment.server.for_page(), front, app);
+        listeners.serve("API listener", listener, context.server.for_page(), front, app);
         Ok(OpenIncident { file, address, components, listeners })
     }
 

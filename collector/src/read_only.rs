@@ -8,7 +8,7 @@ use crate::error::CollectorError;
 use basics::ErrorClass;
 use http::header::CACHE_CONTROL;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
-use service::{Access, Body, Environment, ResponseBody, Scope};
+use service::{Access, Body, ProcessContext, ResponseBody, Scope};
 use sign_in::SignIn;
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -32,27 +32,27 @@ impl WebApp {
         components: &Components,
         config: &CollectorConfig,
         address: SocketAddr,
-        environment: &Environment,
+        context: &ProcessContext,
     ) -> Result<WebApp, CollectorError> {
-        let Environment { budget, registry, .. } = environment;
+        let ProcessContext { budget, registry, .. } = context;
         let [caches, queues] = config.bridges.settings(LocalBridges::default());
         Ok(WebApp {
             targets: scraper::Targets::of(basics::TenantName::default_tenant()),
             api: components.api.clone(),
             bridges: api::Bridges::new(caches, queues, budget.clone()),
             forward: forwarder::ForwardApi::new([]),
-            sign_in: SignIn::open(&config.sign_in, environment)?,
+            sign_in: SignIn::open(&config.sign_in, context)?,
             receiver: components.otlp.clone(),
             endpoints: ui::Endpoints {
                 otlp_grpc: address,
                 otlp_http: address,
                 web: address,
                 queue: None,
-                has_tls: environment.tls.is_some(),
-                has_credentials: environment.auth.is_configured(),
+                has_tls: context.tls.is_some(),
+                has_credentials: context.auth.is_configured(),
             },
-            health: environment.health.clone(),
-            readiness: crate::readiness::Readiness::new(environment, components.log.clone()),
+            health: context.health.clone(),
+            readiness: crate::readiness::Readiness::new(context, components.log.clone()),
             registry: registry.clone(),
             metrics: service::RequestMetrics::new(registry, "web"),
         })

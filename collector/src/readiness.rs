@@ -17,7 +17,7 @@ use pipeline::{LogView, ReplayProgress, TelemetryLog};
 use replication::Publisher;
 use serde_json::json;
 use service::health::{ReadinessBody, ReplayStatus};
-use service::{Environment, Health, ResponseBody, full};
+use service::{Health, ProcessContext, ResponseBody, full};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -48,8 +48,8 @@ struct ReadinessFacts {
 }
 
 impl Readiness {
-    pub(crate) fn new(environment: &Environment, log: Arc<TelemetryLog>) -> Readiness {
-        let Environment { health, disk, data_dir, .. } = environment.clone();
+    pub(crate) fn new(context: &ProcessContext, log: Arc<TelemetryLog>) -> Readiness {
+        let ProcessContext { health, disk, data_dir, .. } = context.clone();
         Readiness { health, log, disk, data_dir, publisher: None, clickhouse: None }
     }
 

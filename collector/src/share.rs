@@ -14,7 +14,7 @@ use clickhouse_store::{ClickHouseError, Documents};
 use parking_lot::Mutex;
 use replication::shared::SharedError;
 use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
-use service::{Environment, Shutdown};
+use service::{ProcessContext, Shutdown};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
@@ -80,14 +80,14 @@ pub(crate) fn connect(
     storage: Option<Storage>,
     components: &Components,
     workers: &mut Workers,
-    environment: &Environment,
+    context: &ProcessContext,
 ) {
-    let Environment { disk, data_dir, clock, .. } = environment;
+    let ProcessContext { disk, data_dir, clock, .. } = context;
     let Some(storage) = storage else {
         ignore_error(disk.remove_file(&data_dir.join(TOKEN_FILE)), "usually there is none");
         return;
     };
-    let token = token(environment);
+    let token = token(context);
     let files = components.book.entries().into_iter().chain([components.views.entries()]).map(|local| {
         let document = match &storage {
             Storage::Bucket(bucket) => {
@@ -103,7 +103,7 @@ pub(crate) fn connect(
     let leases = match storage {
         Storage::Bucket(_) => None,
         Storage::ClickHouse(documents, runtime) => {
-            Some(LeaseRenewers(runtime, lease_duties(&documents, components, workers, environment)))
+            Some(LeaseRenewers(runtime, lease_duties(&documents, components, workers, context)))
         }
     };
     workers.sharing = Some(Sharing { entries, leases });
@@ -113,15 +113,15 @@ fn lease_duties(
     documents: &Documents,
     components: &Components,
     workers: &mut Workers,
-    environment: &Environment,
+    context: &ProcessContext,
 ) -> [LeaseRenewer<InClickHouse>; 3] {
     let lease = |name| {
-        Lease::new(InClickHouse(documents.named(name)), components.logs.store.collector(), environment.clock.clone())
+        Lease::new(InClickHouse(documents.named(name)), components.logs.store.collector(), context.clock.clone())
     };
     let resources = Arc::new(LeadershipResources {
         book: components.book.clone(),
         missing: components.missing.clone(),
-        clock: environment.clock.clone(),
+        clock: context.clock.clone(),
         rank: u8::from(components.alert_receivers.counts().next().is_some()),
     });
     let [files, saved, watcher] = ["alerts", "saved-rule-alerts", "findings"].map(lease);
@@ -179,7 +179,7 @@ impl LeaseDocument for InClickHouse {
 }
 
 /// The token of the data directory, which is made at its first use.
-fn token(Environment { disk, data_dir, .. }: &Environment) -> u64 {
+fn token(ProcessContext { disk, data_dir, .. }: &ProcessContext) -> u64 {
     let path = data_dir.join(TOKEN_FILE);
     let saved = TOKEN_FORMAT.read(&**disk, &path).ok().flatten().and_then(|bytes| ByteReader(&bytes).u64());
     saved.unwrap_or_else(|| {

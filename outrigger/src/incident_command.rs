@@ -138,8 +138,8 @@ async fn open(path: &Path, port: u16) -> Result<(), Failure> {
     DirBuilder::new().mode(0o700).create(&data_dir).map_err(cannot_create)?;
     let empty_stores = Temporary(data_dir.clone());
     let config = OutriggerConfig { data_dir, ..OutriggerConfig::default() };
-    let environment = start::environment(&config, &Credentials::open(&config)?, BUDGET_BYTES);
-    let incident = OpenIncident::load(input, port, &environment).map_err(|error| match error {
+    let context = start::context(&config, &Credentials::open(&config)?, BUDGET_BYTES);
+    let incident = OpenIncident::load(input, port, &context).map_err(|error| match error {
         CollectorError::Incident(error) => unreadable(path, &error),
         other => Failure::of(other.class(), &other),
     })?;

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use cache_proxy::CacheProxy;
 use collector::{Collector, LocalBridges};
 use queue_bridge::QueueBridge;
-use service::{DataLock, Environment};
+use service::{DataLock, ProcessContext};
 use std::time::Duration;
 
 /// Which services to run.
@@ -48,24 +48,24 @@ impl PreparedServices {
     pub(crate) async fn prepare(
         chosen: ServiceSelection,
         config: &OutriggerConfig,
-        environment: &Environment,
+        context: &ProcessContext,
     ) -> Result<PreparedServices, Failure> {
         // The collector's files are in the data directory itself; the other services lock their own subdirectories.
         let lock = match chosen.collector {
-            true => Some(DataLock::take(&environment.data_dir).map_err(|error| Failure::of(error.class(), &error))?),
+            true => Some(DataLock::take(&context.data_dir).map_err(|error| Failure::of(error.class(), &error))?),
             false => None,
         };
         let mut services = PreparedServices { collector: None, cache_proxy: None, queue_bridge: None, lock };
         if chosen.cache_proxy {
-            let prepared = CacheProxy::prepare(&config.cache, environment.clone()).await;
+            let prepared = CacheProxy::prepare(&config.cache, context.clone()).await;
             services.cache_proxy = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
         }
         if chosen.queue_bridge {
-            let prepared = QueueBridge::prepare(&config.queue, environment.clone()).await;
+            let prepared = QueueBridge::prepare(&config.queue, context.clone()).await;
             services.queue_bridge = Some(prepared.map_err(|error| Failure::of(error.class(), &error))?);
         }
         if chosen.collector {
-            let prepared = Collector::prepare(&config.collector, environment.clone()).await;
+            let prepared = Collector::prepare(&config.collector, context.clone()).await;
             let prepared = prepared.map_err(|error| Failure::of(error.class(), &error))?;
             services.collector = Some(prepared.beside(LocalBridges {
                 cache: services.cache_proxy.as_ref().map(cache_proxy::Prepared::neighbour),

@@ -12,7 +12,7 @@ use service::clock::random_u64;
 use service::descriptors::{ConnectionPlan, raise_open_files_limit};
 use service::telemetry::Telemetry;
 use service::{
-    Connections, Environment, ExitCode, Health, Registry, Server, Shutdown, SystemClock, Tasks, machine, telemetry,
+    Connections, ExitCode, Health, ProcessContext, Registry, Server, Shutdown, SystemClock, Tasks, machine, telemetry,
     timers,
 };
 use std::io::Write;
@@ -108,9 +108,9 @@ async fn serve(
     let config = &loaded.config;
     // Signals are handled from here on, so that one during a long start causes a clean stop rather than a kill.
     let mut signals = Signals::listen()?;
-    let environment = environment(config, &credentials, memory_budget_bytes(config));
-    let registry = environment.registry.clone();
-    let prepared = PreparedServices::prepare(chosen, config, &environment).await?;
+    let context = context(config, &credentials, memory_budget_bytes(config));
+    let registry = context.registry.clone();
+    let prepared = PreparedServices::prepare(chosen, config, &context).await?;
     // Only now, so that the previous version can go on after an upgrade that failed to start.
     data_version::record(&OsDisk, &data_version::directories(&config.data_dir, chosen), crate::VERSION);
     // Printed first, so that the text is complete by the time any request is served.
@@ -126,7 +126,7 @@ async fn serve(
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
     tasks.spawn("event loop watch", service::watch_loop("main", registry.clone(), shutdown.clone()));
-    tasks.spawn("memory purge", allocator::purge_above(environment.budget.limit_bytes(), shutdown.clone()));
+    tasks.spawn("memory purge", allocator::purge_above(context.budget.limit_bytes(), shutdown.clone()));
     tasks.spawn("credentials watch", credentials.watch(shutdown.clone()));
     let failure = tokio::select! {
         name = signals.next() => {
@@ -146,10 +146,10 @@ async fn serve(
 }
 
 /// What the services of a process share.
-pub(crate) fn environment(config: &OutriggerConfig, credentials: &Credentials, budget_bytes: u64) -> Environment {
+pub(crate) fn context(config: &OutriggerConfig, credentials: &Credentials, budget_bytes: u64) -> ProcessContext {
     let (budget, registry) = (MemoryBudget::new(budget_bytes).with_headroom(), Registry::new());
     let plan = connection_plan(config);
-    Environment {
+    ProcessContext {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &plan, &registry),

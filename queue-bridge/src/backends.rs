@@ -7,7 +7,7 @@ use queue_backend::QueueBackend;
 use queue_broker::{Broker, BrokerBackend, BrokerSettings, Spool};
 use queue_embedded::Embedded;
 use queue_rabbitmq::RabbitMq;
-use service::Environment;
+use service::ProcessContext;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,11 +30,10 @@ impl Backends {
     pub(crate) fn open(
         config: &QueueBridgeConfig,
         http: SocketAddr,
-        environment: &Environment,
+        context: &ProcessContext,
     ) -> Result<(Backends, Option<ReplicaListener>), QueueBridgeError> {
-        let dir = environment.data_dir.join(FOLDER);
-        let open_embedded =
-            || Embedded::open(config.engine(&dir, environment.budget.limit_bytes()), environment).map(Arc::new);
+        let dir = context.data_dir.join(FOLDER);
+        let open_embedded = || Embedded::open(config.engine(&dir, context.budget.limit_bytes()), context).map(Arc::new);
         let Some(address) = config.backend.broker().map_err(QueueBridgeError::Backend)? else {
             let embedded = open_embedded()?;
             return Ok((
@@ -58,8 +57,8 @@ impl Backends {
             prefetch: config.backend.prefetch,
             is_needed: embedded.is_none(),
         };
-        let broker = BrokerBackend::start(client, settings, environment);
-        let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), environment));
+        let broker = BrokerBackend::start(client, settings, context);
+        let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), context));
         Ok((Backends { serving: broker.clone(), embedded, broker: Some(broker), spool }, Some(listener)))
     }
 

@@ -12,7 +12,9 @@ use crate::replicas::{Forwarder, ReplicaListener};
 use crate::routes::{Api, ApiState, Waiters};
 use crate::tenant_shares::TenantShares;
 use queue_backend::traces::Traces;
-use service::{AccessControl, BindRequest, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, bind};
+use service::{
+    AccessControl, BindRequest, Listener, ListenerGroup, LocalService, ProcessContext, RequestMetrics, bind,
+};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +33,7 @@ pub struct Prepared {
     state: ApiState,
     backends: Backends,
     for_replicas: Option<ReplicaListener>,
-    environment: Environment,
+    context: ProcessContext,
 }
 
 /// A running queue-bridge. It is ended by [`QueueBridge::stop`].
@@ -48,15 +50,15 @@ impl QueueBridge {
     ///
     /// # Errors
     /// When any of these fails; nothing is left running.
-    pub async fn prepare(config: &QueueBridgeConfig, environment: Environment) -> Result<Prepared, QueueBridgeError> {
-        let has_credentials = environment.auth.is_configured();
-        let tls = environment.tls.clone();
+    pub async fn prepare(config: &QueueBridgeConfig, context: ProcessContext) -> Result<Prepared, QueueBridgeError> {
+        let has_credentials = context.auth.is_configured();
+        let tls = context.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let (backends, for_replicas) = Backends::open(config, http.address(), &environment)?;
-        let (clock, budget) = (environment.clock.clone(), environment.budget.clone());
+        let (backends, for_replicas) = Backends::open(config, http.address(), &context)?;
+        let (clock, budget) = (context.clock.clone(), context.budget.clone());
         // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
-        let shares = Arc::new(TenantShares::new(&budget, environment.server.settings.connections_max));
-        let forwarder = || Forwarder::new(backends.serving.clone(), shares.clone(), &environment.registry);
+        let shares = Arc::new(TenantShares::new(&budget, context.server.settings.connections_max));
+        let forwarder = || Forwarder::new(backends.serving.clone(), shares.clone(), &context.registry);
         let state = ApiState {
             backend: backends.serving.clone(),
             spool: backends.spool.clone(),
@@ -69,7 +71,7 @@ impl QueueBridge {
             budget,
             shares,
         };
-        Ok(Prepared { http, state, backends, for_replicas, environment })
+        Ok(Prepared { http, state, backends, for_replicas, context })
     }
 
     /// Where it listens, with the real ports.
@@ -110,8 +112,8 @@ impl Prepared {
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
-        let Prepared { http, state, backends, for_replicas, environment } = self;
-        let Environment { guard, auth, health, registry, server, .. } = environment;
+        let Prepared { http, state, backends, for_replicas, context } = self;
+        let ProcessContext { guard, auth, health, registry, server, .. } = context;
         let waiters = state.waiters.clone();
         metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");

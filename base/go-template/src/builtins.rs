@@ -1,8 +1,8 @@
 //! The functions that are built into Go's templates. `and` and `or` evaluate lazily, so they are in `execute`.
 
 use super::buffer::TextBuffer;
-use super::environment::Environment;
 use super::printf;
+use super::runtime::Runtime;
 use super::value::Value;
 use std::cmp::Ordering;
 
@@ -11,12 +11,7 @@ pub(super) const NAMES: &[&str] = &[
     "println", "slice", "urlquery",
 ];
 
-pub(super) fn call(
-    name: &str,
-    arguments: &[Value],
-    environment: &dyn Environment,
-    bytes_max: usize,
-) -> Result<Value, String> {
+pub(super) fn call(name: &str, arguments: &[Value], runtime: &dyn Runtime, bytes_max: usize) -> Result<Value, String> {
     let is_less = |one, other| Ok::<_, String>(order(one, other)? == Some(Ordering::Less));
     let is_at_most = |one, other| Ok::<_, String>(order(one, other)?.is_some_and(Ordering::is_le));
     let print = || printf::print(arguments, bytes_max);
@@ -37,7 +32,7 @@ pub(super) fn call(
             Value::Int(i64::try_from(length).unwrap_or(i64::MAX))
         }
         ("index", [value, keys @ ..]) => {
-            keys.iter().try_fold(value.clone(), |value, key| index(&value, key, environment))?
+            keys.iter().try_fold(value.clone(), |value, key| index(&value, key, runtime))?
         }
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
         ("call", [value, ..]) => return Err(format!("non-function of type {}", value.type_name())),
@@ -90,9 +85,9 @@ fn place(index: &Value, end: usize) -> Result<usize, String> {
     usize::try_from(*index).ok().filter(|place| *place < end).ok_or_else(|| format!("index out of range: {index}"))
 }
 
-fn index(value: &Value, key: &Value, environment: &dyn Environment) -> Result<Value, String> {
+fn index(value: &Value, key: &Value, runtime: &dyn Runtime) -> Result<Value, String> {
     match value {
-        Value::Labels(_) | Value::Map(_) => Ok(environment.field(value, key.as_text()?).unwrap_or(Value::Nil)),
+        Value::Labels(_) | Value::Map(_) => Ok(runtime.field(value, key.as_text()?).unwrap_or(Value::Nil)),
         Value::List(items) => Ok(items[place(key, items.len())?].clone()),
         Value::Text(text) => Ok(Value::Int(text.as_bytes()[place(key, text.len())?].into())),
         _ => Err(format!("can't index item of type {}", value.type_name())),

@@ -1,8 +1,8 @@
 //! Runs the syntax tree of a template, and counts what it uses.
 
 use super::buffer::TextBuffer;
-use super::environment::{Environment, Settings};
 use super::parse::{Branch, Node, Operand, Pipeline, Program, Term};
+use super::runtime::{Runtime, Settings};
 use super::value::Value;
 use super::{builtins, json, printf, time};
 use crate::limits::{DEPTH_MAX, EXPANSION_STEPS_MAX};
@@ -20,7 +20,7 @@ enum Flow {
 
 struct Machine<'p> {
     program: &'p Program,
-    environment: &'p mut dyn Environment,
+    runtime: &'p mut dyn Runtime,
     out: TextBuffer,
     /// Whether `out` ends inside a JSON string; `None` if it is not JSON.
     is_in_string: Option<bool>,
@@ -34,19 +34,14 @@ struct Machine<'p> {
 }
 
 /// Runs a template with `data` as its dot, and returns the output.
-pub fn run(
-    program: &Program,
-    data: &Value,
-    environment: &mut dyn Environment,
-    settings: Settings,
-) -> Result<String, String> {
+pub fn run(program: &Program, data: &Value, runtime: &mut dyn Runtime, settings: Settings) -> Result<String, String> {
     let predefined = program.dialect.variables.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
     let (variables, out) =
         (predefined.chain([("$", data.clone())]).collect(), TextBuffer::new(settings.text_bytes_max));
     let is_in_string = settings.is_json.then_some(false);
     let mut machine = Machine {
         program,
-        environment,
+        runtime,
         out,
         is_in_string,
         variables,
@@ -57,7 +52,7 @@ pub fn run(
         bytes_max: settings.total_bytes_max,
     };
     let result = machine.list(&program.main, data);
-    machine.environment.spend(machine.out.text.len())?;
+    machine.runtime.spend(machine.out.text.len())?;
     match (result, machine.failed_at) {
         (Ok(_), _) => Ok(machine.out.text),
         (Err(reason), Some(command)) => Err(format!("at <{command}>: {reason}")),
@@ -82,7 +77,7 @@ impl<'p> Machine<'p> {
         if self.steps > EXPANSION_STEPS_MAX {
             return Err(format!("the template takes more than {EXPANSION_STEPS_MAX} steps"));
         }
-        self.environment.spend(WORK_PER_STEP)
+        self.runtime.spend(WORK_PER_STEP)
     }
 
     fn charge(&mut self, bytes: usize) -> Result<(), String> {
@@ -90,7 +85,7 @@ impl<'p> Machine<'p> {
         if self.bytes > self.bytes_max {
             return Err(format!("the template processes more than {} bytes", self.bytes_max));
         }
-        self.environment.spend(bytes)
+        self.runtime.spend(bytes)
     }
 
     fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
@@ -244,10 +239,10 @@ impl<'p> Machine<'p> {
                     self.charge(result.weight())?;
                     result
                 }
-                _ => match self.environment.method(&value, name) {
+                _ => match self.runtime.method(&value, name) {
                     Some(list) => self.charge(value.weight()).map(|()| list)?,
                     None => self
-                        .environment
+                        .runtime
                         .field(&value, name)
                         .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
                 },
@@ -292,11 +287,11 @@ impl<'p> Machine<'p> {
                 self.is_in_string = is_in_string;
                 Ok(Value::Text(std::mem::replace(&mut self.out.text, outer).into()))
             }
-            _ if self.program.dialect.functions.contains(&name) => self.environment.call(name, &arguments),
-            _ => builtins::call(name, &arguments, self.environment, self.out.bytes_max),
+            _ if self.program.dialect.functions.contains(&name) => self.runtime.call(name, &arguments),
+            _ => builtins::call(name, &arguments, self.runtime, self.out.bytes_max),
         };
         let value = result.map_err(|reason| format!("error calling {name}: {reason}"))?;
-        self.charge(self.environment.result_bytes(name, &value))?;
+        self.charge(self.runtime.result_bytes(name, &value))?;
         Ok(value)
     }
 }

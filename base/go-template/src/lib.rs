@@ -3,14 +3,14 @@
 //! Always true:
 //! - parsing finds syntax errors, unknown functions and undefined variables;
 //! - a missing key of a map has the zero value, as with `missingkey=zero`;
-//! - steps, recursion, memory and output are limited, and work is reported to [`Environment::spend`];
+//! - steps, recursion, memory and output are limited, and work is reported to [`Runtime::spend`];
 //! - this crate does no I/O, and reads no clock.
 //!
 //! Errors are plain messages, as in Go, because callers only show them to the template's author.
 //!
 //! Start at [`Program::parse`] and [`run`].
 
-mod environment;
+mod runtime;
 mod value;
 
 mod lex;
@@ -27,10 +27,10 @@ mod time;
 
 pub use buffer::TextBuffer;
 pub use builtins::{title, url_query, wrong_count};
-pub use environment::{Dialect, Environment, Settings};
 pub use execute::run;
 pub use json::push_json;
 pub use parse::Program;
 pub use printf::{general, print};
+pub use runtime::{Dialect, Runtime, Settings};
 pub use time::{ParsedTime, format_time, parse_time};
 pub use value::{Struct, Value};

@@ -1,8 +1,8 @@
 //! The syntax tree of a template, and its parser.
 
 use super::builtins;
-use super::environment::Dialect;
 use super::lex::{self, Kind, Token};
+use super::runtime::Dialect;
 use super::value::Value;
 use crate::limits::{DEPTH_MAX, VARIABLES_MAX};
 use std::collections::{BTreeMap, BTreeSet};

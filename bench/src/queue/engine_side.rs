@@ -6,8 +6,8 @@ use crate::process::cpu_of;
 use basics::{Clock, GIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use bytes::Bytes;
 use queue_engine::{
-    Action, Engine, EngineEnvironment, EngineSettings, Name, NewMessage, PullRequest, Pulled, QueueError,
-    SubscriptionRef, WhenDurable,
+    Action, Engine, EngineContext, EngineSettings, Name, NewMessage, PullRequest, Pulled, QueueError, SubscriptionRef,
+    WhenDurable,
 };
 use std::io;
 use std::path::Path;
@@ -47,7 +47,7 @@ pub(super) struct EngineSide {
 
 impl EngineSide {
     pub(super) fn open(dir: &Path) -> io::Result<EngineSide> {
-        let environment = EngineEnvironment {
+        let context = EngineContext {
             disk: Arc::new(OsDisk),
             clock: Arc::new(RealClock(Instant::now())),
             budget: MemoryBudget::new(4 * GIB),
@@ -55,7 +55,7 @@ impl EngineSide {
             run_id: 1,
             on_ready: Box::new(|_| ()),
         };
-        let opened = queue_engine::open(EngineSettings::new(dir), environment).map_err(io::Error::other)?;
+        let opened = queue_engine::open(EngineSettings::new(dir), context).map_err(io::Error::other)?;
         let (writer, preparer, maintainer) = (opened.wal_writer, opened.segment_preparer, opened.engine.clone());
         let (stop, stopped) = sync_channel(1);
         let thread = |name: &str| thread::Builder::new().name(name.to_owned());

@@ -45,15 +45,15 @@ pub(super) struct Side {
 
 enum Process {
     Outrigger(OutriggerProcess),
-    VictoriaLogs(Peer),
+    VictoriaLogs(VictoriaLogsProcess),
 }
 
-struct Peer {
+struct VictoriaLogsProcess {
     child: Child,
     address: SocketAddr,
 }
 
-impl Drop for Peer {
+impl Drop for VictoriaLogsProcess {
     fn drop(&mut self) {
         basics::ignore_error(self.child.kill(), "the process has ended already");
         basics::ignore_error(self.child.wait(), "the process has been waited for already");
@@ -100,9 +100,9 @@ impl Side {
                     .arg(format!("-storageDataPath={}", store.display()))
                     .stderr(File::create(dir.join("victoria-logs.log"))?)
                     .spawn()?;
-                let peer = Peer { child, address };
+                let process = VictoriaLogsProcess { child, address };
                 wait_until("VictoriaLogs to listen", || Ok(http_client::get(address, "/health", DEADLINE).is_ok()))?;
-                Ok(Side { name, process: Process::VictoriaLogs(peer), store })
+                Ok(Side { name, process: Process::VictoriaLogs(process), store })
             }
         }
     }
@@ -110,7 +110,7 @@ impl Side {
     pub(super) fn id(&self) -> u32 {
         match &self.process {
             Process::Outrigger(process) => process.id(),
-            Process::VictoriaLogs(peer) => peer.child.id(),
+            Process::VictoriaLogs(process) => process.child.id(),
         }
     }
 
@@ -118,8 +118,8 @@ impl Side {
     pub(super) fn send_all(&self, input: &Input) -> io::Result<Duration> {
         let (address, route, requests) = match &self.process {
             Process::Outrigger(process) => (process.otlp_http, input.routes[0], &input.requests),
-            Process::VictoriaLogs(peer) => {
-                (peer.address, input.routes[1], input.peer_requests.as_ref().unwrap_or(&input.requests))
+            Process::VictoriaLogs(process) => {
+                (process.address, input.routes[1], input.peer_requests.as_ref().unwrap_or(&input.requests))
             }
         };
         let next = AtomicUsize::new(0);
@@ -182,7 +182,7 @@ impl Side {
     pub(super) fn connect(&self) -> io::Result<HttpConnection> {
         match &self.process {
             Process::Outrigger(process) => HttpConnection::connect(process.web, TIMEOUT),
-            Process::VictoriaLogs(peer) => HttpConnection::connect(peer.address, TIMEOUT),
+            Process::VictoriaLogs(process) => HttpConnection::connect(process.address, TIMEOUT),
         }
     }
 

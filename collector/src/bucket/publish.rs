@@ -6,7 +6,7 @@ use crate::config::BucketConfig;
 use crate::error::CollectorError;
 use basics::Disk;
 use replication::{Adoption, Folder, PublishError, PublishedData, Publisher, PublisherSettings};
-use service::Environment;
+use service::ProcessContext;
 use std::path::Path;
 
 /// The folder of a data directory: that of the name it has published under, else of the configured name or the host name.
@@ -22,8 +22,8 @@ pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> R
 }
 
 /// Finds the collector's folder. An empty data directory is restored from it if it exists: the machine was replaced.
-pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Result<Folder, CollectorError> {
-    let Environment { disk, clock, data_dir: dir, .. } = environment;
+pub(crate) async fn prepare(open: &OpenBucket, context: &ProcessContext) -> Result<Folder, CollectorError> {
+    let ProcessContext { disk, clock, data_dir: dir, .. } = context;
     let folder = folder_of(&open.config, &**disk, dir)?;
     if !replication::is_vacant(&**disk, dir) {
         return Ok(folder);
@@ -44,9 +44,9 @@ pub(crate) async fn connect(
     open: &OpenBucket,
     folder: &Folder,
     components: &mut Components,
-    environment: &Environment,
+    context: &ProcessContext,
 ) -> Result<(), CollectorError> {
-    let data = published_data(components, environment);
+    let data = published_data(components, context);
     let publisher = Publisher::new(open.bucket.clone(), &open.cache, folder.clone(), data, settings_of(&open.config))?;
     publisher.check().await?;
     components.publisher = Some(publisher);
@@ -54,8 +54,8 @@ pub(crate) async fn connect(
 }
 
 /// Refuses a start without a bucket if parts are only there.
-pub(crate) fn start_without_bucket(components: &Components, environment: &Environment) -> Result<(), CollectorError> {
-    Ok(replication::note_start_without_bucket(&published_data(components, environment))?)
+pub(crate) fn start_without_bucket(components: &Components, context: &ProcessContext) -> Result<(), CollectorError> {
+    Ok(replication::note_start_without_bucket(&published_data(components, context))?)
 }
 
 fn settings_of(config: &BucketConfig) -> PublisherSettings {
@@ -67,11 +67,11 @@ fn settings_of(config: &BucketConfig) -> PublisherSettings {
     }
 }
 
-fn published_data(components: &Components, environment: &Environment) -> PublishedData {
+fn published_data(components: &Components, context: &ProcessContext) -> PublishedData {
     PublishedData {
-        disk: environment.disk.clone(),
-        dir: environment.data_dir.clone(),
-        clock: environment.clock.clone(),
+        disk: context.disk.clone(),
+        dir: context.data_dir.clone(),
+        clock: context.clock.clone(),
         budget: components.metrics.ingest.budget().clone(),
         collector: components.logs.store.parts().layout().collector(),
         ingest: components.metrics.ingest.clone(),

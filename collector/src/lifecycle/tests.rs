@@ -22,9 +22,9 @@ const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body
 /// More than any test needs.
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
-fn environment(dir: &Path) -> Environment {
+fn context(dir: &Path) -> ProcessContext {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
-    Environment {
+    ProcessContext {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &PLAN, &registry),
@@ -53,7 +53,7 @@ fn config() -> CollectorConfig {
 }
 
 async fn started(dir: &Path) -> Collector {
-    Collector::start(&config(), environment(dir)).await.unwrap()
+    Collector::start(&config(), context(dir)).await.unwrap()
 }
 
 async fn send(address: SocketAddr) -> std::io::Result<HttpResponse> {
@@ -143,7 +143,7 @@ async fn stop_in_the_middle_of_requests(deadline: Duration) -> Duration {
     // Only the deadline of the stop ends a request here.
     let server =
         Server::new(ServerSettings { body_idle: NEVER, body_grace: NEVER, drain: NEVER, ..ServerSettings::default() });
-    let collector = Collector::start(&config(), Environment { server, ..environment(dir.path()) }).await.unwrap();
+    let collector = Collector::start(&config(), ProcessContext { server, ..context(dir.path()) }).await.unwrap();
     let address = collector.addresses().otlp_http;
     // A request whose body never ends must not hold up the stop, and gets no yes.
     let stuck = std::net::TcpStream::connect(address).unwrap();
@@ -203,7 +203,7 @@ async fn a_port_that_is_taken_is_named_and_nothing_is_left_behind() {
     let squatter = std::net::TcpListener::bind(reserve_address().unwrap()).unwrap();
     let mut config = config();
     config.http.listen = ListenAddress::new("127.0.0.1", squatter.local_addr().unwrap().port());
-    let error = Collector::start(&config, environment(dir.path())).await.err().unwrap();
+    let error = Collector::start(&config, context(dir.path())).await.err().unwrap();
     assert_eq!(error.class(), ErrorClass::Unavailable);
     let text = error.to_string();
     assert!(text.contains("collector.http.listen"), "{text}");
@@ -211,7 +211,7 @@ async fn a_port_that_is_taken_is_named_and_nothing_is_left_behind() {
     assert!(text.contains(&format!("process {}", std::process::id())), "{text}");
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "no file was made for a start that cannot be");
     drop(squatter);
-    stopped_whole(Collector::start(&config, environment(dir.path())).await.unwrap()).await;
+    stopped_whole(Collector::start(&config, context(dir.path())).await.unwrap()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,7 +12,7 @@ use crate::catalogue::Catalogue;
 use crate::limits::PULL_WAIT_MIN;
 use crate::names;
 use crate::replicas::Replicas;
-use crate::session::SessionEnvironment;
+use crate::session::SessionContext;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
 use parking_lot::{Mutex, RwLock};
@@ -24,7 +24,7 @@ use queue_engine::{
     Action, DeadLetter, Name, NewMessage, Page, PageSize, PullRequest, Receipt, Redriven, Selected, Settled,
     SubscriptionId, SubscriptionRef, SubscriptionView, TopicPosition, TopicView, Unsettled,
 };
-use service::{Environment, Health, Shutdown, Tasks};
+use service::{Health, ProcessContext, Shutdown, Tasks};
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -46,7 +46,7 @@ pub struct BrokerBackend {
     this: Weak<BrokerBackend>,
     broker: Arc<dyn Broker>,
     address: ReplicaAddress,
-    environment: SessionEnvironment,
+    context: SessionContext,
     health: Option<Health>,
     catalogue: RwLock<Catalogue>,
     /// Records that are being written, by their nonces. Each gets its offset when it is read back.
@@ -68,21 +68,16 @@ pub struct BrokerBackend {
 impl BrokerBackend {
     /// Starts a replica. It connects in the background; until then requests wait, and then fail with a retry hint. Must be
     /// called inside a runtime.
-    pub fn start(broker: Arc<dyn Broker>, settings: BrokerSettings, environment: &Environment) -> Arc<BrokerBackend> {
+    pub fn start(broker: Arc<dyn Broker>, settings: BrokerSettings, context: &ProcessContext) -> Arc<BrokerBackend> {
         let BrokerSettings { address, prefetch, is_needed } = settings;
-        let memory = environment.budget.share(environment.budget.limit_bytes() / 4);
+        let memory = context.budget.share(context.budget.limit_bytes() / 4);
         let backend = Arc::new_cyclic(|this| BrokerBackend {
             this: this.clone(),
             broker,
             replicas: Mutex::new(Replicas::new(address.id)),
             address,
-            environment: SessionEnvironment {
-                clock: environment.clock.clone(),
-                sequences: Arc::default(),
-                memory,
-                prefetch,
-            },
-            health: is_needed.then(|| environment.health.clone()),
+            context: SessionContext { clock: context.clock.clone(), sequences: Arc::default(), memory, prefetch },
+            health: is_needed.then(|| context.health.clone()),
             catalogue: RwLock::default(),
             awaited: Mutex::default(),
             startup: watch::Sender::default(),
@@ -105,7 +100,7 @@ impl BrokerBackend {
 
     /// Tells whether the broker is reachable.
     pub fn is_connected(&self) -> bool {
-        self.replicas.lock().is_connected(self.environment.clock.monotonic())
+        self.replicas.lock().is_connected(self.context.clock.monotonic())
     }
 
     /// How many replicas run, with this one.
@@ -166,7 +161,7 @@ impl QueueBackend for BrokerBackend {
         topic: &Name,
         messages: Arc<[NewMessage]>,
     ) -> Result<Verdicts, BackendError> {
-        let now = self.environment.clock.now();
+        let now = self.context.clock.now();
         let admitted = self.admit(&messages, now)?;
         self.publish_admitted(tenant, topic, admitted).await
     }
@@ -294,7 +289,7 @@ impl QueueBackend for BrokerBackend {
     }
 
     fn report_unreachable(&self, replica: u64) {
-        self.replicas.lock().report_unreachable(replica, self.environment.clock.monotonic());
+        self.replicas.lock().report_unreachable(replica, self.context.clock.monotonic());
     }
 
     async fn stop(&self, within: Duration) -> Vec<&'static str> {

@@ -33,7 +33,7 @@ pub(crate) struct Announcement {
 }
 
 #[derive(Debug)]
-struct Peer {
+struct OtherReplica {
     address: Arc<ReplicaAddress>,
     catalogue_offset: u64,
     claims: HashMap<u64, i64>,
@@ -47,7 +47,7 @@ struct Peer {
 #[derive(Debug)]
 pub(crate) struct Replicas {
     id: u64,
-    peers: HashMap<u64, Peer>,
+    others: HashMap<u64, OtherReplica>,
     echo_at: Option<Duration>,
     uptime: Duration,
 }
@@ -59,7 +59,7 @@ pub(crate) fn queue_hash(queue: &str) -> u64 {
 
 impl Replicas {
     pub(crate) fn new(id: u64) -> Replicas {
-        Replicas { id, peers: HashMap::new(), echo_at: None, uptime: Duration::ZERO }
+        Replicas { id, others: HashMap::new(), echo_at: None, uptime: Duration::ZERO }
     }
 
     /// Notes an announcement, which may be our own.
@@ -67,25 +67,28 @@ impl Replicas {
         let Announcement { id, authority, certificate, token, is_serving, catalogue_offset, claims } = announcement;
         if id == self.id {
             let gap = self.echo_at.replace(now).map_or(Duration::ZERO, |before| now.saturating_sub(before));
-            // Peers time out on a clock that only our own announcements advance, by one interval at most. An outage of
+            // Others time out on a clock that only our own announcements advance, by one interval at most. An outage of
             // the broker silences all replicas, and so counts as a single interval however long it lasts.
             self.uptime += gap.min(ANNOUNCE_INTERVAL);
             let oldest = self.uptime.saturating_sub(REPLICA_TIMEOUT);
-            return self.peers.retain(|_, peer| peer.heard_at_uptime >= oldest);
+            return self.others.retain(|_, replica| replica.heard_at_uptime >= oldest);
         }
         // A replica that is starting or has stopped owns nothing, so its queues move without waiting for the timeout.
         if !is_serving {
-            return drop(self.peers.remove(&id));
+            return drop(self.others.remove(&id));
         }
         let address = Arc::new(ReplicaAddress { id, authority, certificate, token: Secret::new(token) });
         let claims = claims.into_iter().collect();
-        self.peers.insert(id, Peer { address, catalogue_offset, claims, heard_at: now, heard_at_uptime: self.uptime });
+        self.others.insert(
+            id,
+            OtherReplica { address, catalogue_offset, claims, heard_at: now, heard_at_uptime: self.uptime },
+        );
     }
 
     /// Forgets a replica that refuses connections, if it is silent too.
     pub(crate) fn report_unreachable(&mut self, id: u64, now: Duration) {
         // A replica that still announces itself keeps its queues, because the fault may be only between it and us.
-        self.peers.retain(|other, peer| *other != id || now.saturating_sub(peer.heard_at) < UNREACHABLE_TIMEOUT);
+        self.others.retain(|other, replica| *other != id || now.saturating_sub(replica.heard_at) < UNREACHABLE_TIMEOUT);
     }
 
     /// The owner of a queue. `claimed_at` is the time of our own claim, if we have a session. The latest claim wins, since
@@ -95,16 +98,16 @@ impl Replicas {
         // Any claim outranks no claim. The rendezvous hash decides among equals, and gives the same result on every
         // replica.
         let rank = |id: u64, claim: Option<i64>| (claim, xxh3_64_with_seed(&id.to_le_bytes(), hash));
-        let ranked = self.peers.iter().map(|(id, peer)| (rank(*id, peer.claims.get(&hash).copied()), peer));
+        let ranked = self.others.iter().map(|(id, replica)| (rank(*id, replica.claims.get(&hash).copied()), replica));
         match ranked.max_by_key(|(rank, _)| *rank) {
-            Some((best, peer)) if best > rank(self.id, claimed_at) => Owner::Replica(peer.address.clone()),
+            Some((best, replica)) if best > rank(self.id, claimed_at) => Owner::Replica(replica.address.clone()),
             Some(_) | None => Owner::Here,
         }
     }
 
     /// Tells whether all others have read the catalogue up to a record.
     pub(crate) fn have_read(&self, offset: u64) -> bool {
-        self.peers.values().all(|peer| peer.catalogue_offset >= offset)
+        self.others.values().all(|replica| replica.catalogue_offset >= offset)
     }
 
     /// Tells whether announcements get through.
@@ -120,7 +123,7 @@ impl Replicas {
 
     /// Replicas, with this one.
     pub(crate) fn count(&self) -> usize {
-        1 + self.peers.len()
+        1 + self.others.len()
     }
 }
 

@@ -16,14 +16,14 @@ use tokio::sync::{Notify, watch};
 
 /// What all sessions of a replica use.
 #[derive(Clone)]
-pub(crate) struct SessionEnvironment {
+pub(crate) struct SessionContext {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) sequences: Arc<Sequences>,
     pub(crate) memory: MemoryBudget,
     pub(crate) prefetch: u16,
 }
 
-impl SessionEnvironment {
+impl SessionContext {
     pub(crate) fn now(&self) -> Now {
         Now { wall: self.clock.now(), steady: self.clock.monotonic() }
     }
@@ -43,7 +43,7 @@ pub(crate) enum Phase {
 /// The messages that one replica has fetched from a queue.
 pub struct Session {
     queue: Queue,
-    environment: SessionEnvironment,
+    context: SessionContext,
     state: Mutex<State>,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) closing: Shutdown,
@@ -67,13 +67,13 @@ struct State {
 }
 
 impl Session {
-    pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, environment: SessionEnvironment) -> Session {
+    pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, context: SessionContext) -> Session {
         // Tags start again in each session. The random id keeps an old receipt from settling another message.
         let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
-        let (memory, used_at) = (environment.memory.fair_share().try_reserve(0), environment.clock.monotonic());
+        let (memory, used_at) = (context.memory.fair_share().try_reserve(0), context.clock.monotonic());
         Session {
             queue,
-            environment,
+            context,
             state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at, is_kept_while_idle: false }),
             phase: watch::Sender::new(Phase::Opening),
             closing: Shutdown::new(),
@@ -91,7 +91,7 @@ impl Session {
 
     /// How many unacknowledged messages it may hold.
     pub fn prefetch(&self) -> u16 {
-        self.environment.prefetch
+        self.context.prefetch
     }
 
     /// How many bytes of them it may hold.
@@ -99,7 +99,7 @@ impl Session {
         // A subscription may take half of the budget, but a delay step only a sixteenth. Several of the nine steps can
         // be full at once, and for hours.
         let share = if self.queue.topic.is_some() { 2 } else { 16 };
-        SESSION_BYTES_MAX.min(self.environment.memory.limit_bytes() / share)
+        SESSION_BYTES_MAX.min(self.context.memory.limit_bytes() / share)
     }
 
     /// Reports that the consumer runs, so that an empty window means an empty queue.
@@ -120,8 +120,8 @@ impl Session {
 
     /// Hands over messages from the broker, in order.
     pub fn deliver(&self, batch: Vec<Received>) {
-        let now = self.environment.clock.now();
-        let open = |received: Received| (received.tag, Envelope::open(received, &self.environment.sequences, now));
+        let now = self.context.clock.now();
+        let open = |received: Received| (received.tag, Envelope::open(received, &self.context.sequences, now));
         let batch: Vec<_> = batch.into_iter().map(open).collect();
         self.change(|window, now| {
             batch.into_iter().for_each(|(tag, (message, envelope))| window.add(tag, message, envelope, now));
@@ -165,7 +165,7 @@ impl Session {
 
     /// Changes the window, and wakes the tasks for which it then has work.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Window, Now) -> T) -> T {
-        let (now, mut state) = (self.environment.now(), self.state.lock());
+        let (now, mut state) = (self.context.now(), self.state.lock());
         let (parcel_before, timer_before) = (state.window.next_parcel(), state.window.next_timer());
         let result = change(&mut state.window, now);
         let bytes = state.window.bytes();
@@ -194,17 +194,17 @@ impl Session {
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window, Now) -> T) -> T {
-        read(&self.state.lock().window, self.environment.now())
+        read(&self.state.lock().window, self.context.now())
     }
 
     /// Notes a pull.
     pub(crate) fn touch(&self) {
-        self.state.lock().used_at = self.environment.clock.monotonic();
+        self.state.lock().used_at = self.context.clock.monotonic();
     }
 
     /// Tells whether it has had no pull for long, and loses nothing by closing.
     pub(crate) fn is_idle(&self) -> bool {
-        let (now, state) = (self.environment.clock.monotonic(), self.state.lock());
+        let (now, state) = (self.context.clock.monotonic(), self.state.lock());
         // Closing returns the messages to the broker. A queue that another program declared may count that towards a
         // delivery limit, so its session closes only when it is empty.
         let may_return = if state.is_kept_while_idle { state.window.len() == 0 } else { state.window.is_untouched() };

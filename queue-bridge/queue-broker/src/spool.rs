@@ -19,7 +19,7 @@ use queue_engine::{
     Action, DeadReason, Delivery, HeaderValue, Name, NewMessage, Published, PullRequest, Selected, SubscriptionRef,
     SubscriptionSettings, TopicPosition,
 };
-use service::{Environment, Shutdown, Tasks};
+use service::{ProcessContext, Shutdown, Tasks};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,13 +49,13 @@ pub struct Spool {
 
 impl Spool {
     /// Starts forwarding what the local queue holds from earlier runs. Must be called inside a runtime.
-    pub fn start(local: Arc<Embedded>, remote: Arc<BrokerBackend>, environment: &Environment) -> Arc<Spool> {
+    pub fn start(local: Arc<Embedded>, remote: Arc<BrokerBackend>, context: &ProcessContext) -> Arc<Spool> {
         let spool = Arc::new(Spool {
             local,
             remote,
             name: SPOOL.parse().expect("it is a valid name"),
-            clock: environment.clock.clone(),
-            memory: environment.budget.clone(),
+            clock: context.clock.clone(),
+            memory: context.budget.clone(),
             tenants: Mutex::default(),
             tasks: Tasks::new(),
             stop: Shutdown::new(),

@@ -15,8 +15,8 @@ pub use error::OpenError;
 
 use parking_lot::Mutex;
 use queue_backend::BackendError;
-use queue_engine::{Engine, EngineEnvironment, EngineSettings, OpenReport, Opened, SubscriptionRef};
-use service::{DataLock, Environment, MaintenanceLock};
+use queue_engine::{Engine, EngineContext, EngineSettings, OpenReport, Opened, SubscriptionRef};
+use service::{DataLock, MaintenanceLock, ProcessContext};
 use std::sync::Arc;
 use threads::Threads;
 use waiters::Waiters;
@@ -34,23 +34,23 @@ impl Embedded {
     ///
     /// # Errors
     /// When any of these fails; nothing is left running.
-    pub fn open(settings: EngineSettings, environment: &Environment) -> Result<Embedded, OpenError> {
+    pub fn open(settings: EngineSettings, context: &ProcessContext) -> Result<Embedded, OpenError> {
         let (lock, maintenance) = (DataLock::take(&settings.dir)?, MaintenanceLock::open(&settings.dir)?);
         let waiters = Arc::new(Waiters::default());
         let woken = waiters.clone();
-        let engine_environment = EngineEnvironment {
-            disk: environment.disk.clone(),
-            clock: environment.clock.clone(),
-            budget: environment.budget.clone(),
-            salt_seed: environment.salt_seed,
+        let engine_context = EngineContext {
+            disk: context.disk.clone(),
+            clock: context.clock.clone(),
+            budget: context.budget.clone(),
+            salt_seed: context.salt_seed,
             run_id: service::clock::random_u64(),
             on_ready: Box::new(move |subscription| woken.wake(subscription)),
         };
         let no_backup = maintenance.hold();
-        let Opened { engine, wal_writer, segment_preparer, report } = queue_engine::open(settings, engine_environment)?;
+        let Opened { engine, wal_writer, segment_preparer, report } = queue_engine::open(settings, engine_context)?;
         drop(no_backup);
         log_opened(&report);
-        let health = environment.health.clone();
+        let health = context.health.clone();
         let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance)?;
         Ok(Embedded { engine, waiters, running: Mutex::new(Some((threads, lock))) })
     }

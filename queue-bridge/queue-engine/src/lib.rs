@@ -57,7 +57,7 @@ pub use filter::Filter;
 pub use message::{HeaderValue, Message, NewMessage};
 pub use name::Name;
 pub use open_message::DeadReason;
-pub use opening::{EngineEnvironment, OpenReport, Opened, open};
+pub use opening::{EngineContext, OpenReport, Opened, open};
 pub use publish::{Published, Verdicts, WhenPublished};
 pub use pull::{Delivery, PullRequest, Pulled, SubscriptionNumber};
 pub use receipt::Receipt;

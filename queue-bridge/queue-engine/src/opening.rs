@@ -22,7 +22,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use wal::{Position, ReadEntry, Recovery, SegmentPreparer, WalError, WalWriter};
 
 /// The engine's dependencies.
-pub struct EngineEnvironment {
+pub struct EngineContext {
     /// Where its files are.
     pub disk: Arc<dyn Disk>,
     /// What time it is.
@@ -66,8 +66,8 @@ pub struct OpenReport {
 ///
 /// # Errors
 /// When the disk fails, or the state is damaged.
-pub fn open(settings: EngineSettings, environment: EngineEnvironment) -> Result<Opened, QueueError> {
-    let EngineEnvironment { disk, clock, budget, salt_seed, run_id, on_ready } = environment;
+pub fn open(settings: EngineSettings, context: EngineContext) -> Result<Opened, QueueError> {
+    let EngineContext { disk, clock, budget, salt_seed, run_id, on_ready } = context;
     let parts_dir = settings.dir.join("parts");
     disk.create_dir_all(&parts_dir).map_err(QueueError::disk("create", &parts_dir))?;
     let stored = state_file::read(disk.as_ref(), &settings.dir)?;

@@ -5,7 +5,7 @@ use basics::{GIB, MemoryBudget, OsDisk};
 use serde_json::{Value, json};
 use service::auth::{Auth, TokenFile};
 use service::config::ListenAddress;
-use service::{Environment, Guard, Health, Registry, Server, SystemClock};
+use service::{Guard, Health, ProcessContext, Registry, Server, SystemClock};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -25,10 +25,10 @@ pub(super) struct Harness {
 /// More than any test needs.
 const PLAN: service::ConnectionPlan = service::ConnectionPlan { per_port: 100, page: 100, cache_clients: 100 };
 
-fn environment(dir: &Path, token_file: Option<&Path>) -> Environment {
+fn context(dir: &Path, token_file: Option<&Path>) -> ProcessContext {
     let (budget, registry) = (MemoryBudget::new(GIB), Registry::new());
     let tokens = token_file.map(|path| Arc::new(TokenFile::open(path).unwrap()));
-    Environment {
+    ProcessContext {
         disk: Arc::new(OsDisk),
         clock: Arc::new(SystemClock::new()),
         server: Server::within(&budget, &PLAN, &registry),
@@ -52,9 +52,9 @@ impl Harness {
     pub(super) fn open(dir: Arc<TempDir>, token_file: Option<&Path>, mut config: QueueBridgeConfig) -> Harness {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         config.http.listen = ListenAddress::new("127.0.0.1", 0);
-        let environment = environment(dir.path(), token_file);
-        let budget = environment.budget.clone();
-        let running = runtime.block_on(async { QueueBridge::prepare(&config, environment).await.unwrap().serve() });
+        let context = context(dir.path(), token_file);
+        let budget = context.budget.clone();
+        let running = runtime.block_on(async { QueueBridge::prepare(&config, context).await.unwrap().serve() });
         let address = running.addresses().http;
         Harness { runtime, running: Some(running), address, dir, budget }
     }

@@ -16,7 +16,7 @@ use crate::limits::{
     EXPANSION_BYTES_MAX, QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX,
     TEXT_BYTES_MAX,
 };
-use go_template::{Dialect, Environment, Program, Settings, Struct, Value};
+use go_template::{Dialect, Program, Runtime, Settings, Struct, Value};
 use model::{InterruptibleRegex, LabelSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -170,7 +170,7 @@ impl<'a> Expander<'a> {
     }
 }
 
-impl Environment for Expander<'_> {
+impl Runtime for Expander<'_> {
     fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
         functions::call(name, arguments, self)
     }

@@ -4,7 +4,7 @@ use crate::limits::{DESCRIPTIONS_INTERVAL, HEARTBEAT_INTERVAL, OVERDUE};
 use crate::sample_writer::MetricSources;
 use basics::{TenantId, TenantName};
 use clickhouse_store::{Client, MetricDescription};
-use live_series::{FamilyView, PeerFamilies};
+use live_series::{FamilyView, RemoteFamilies};
 use parking_lot::RwLock;
 use pipeline::TenantDirectory;
 use std::collections::{BTreeMap, HashSet};
@@ -77,7 +77,7 @@ impl Descriptions {
     }
 }
 
-impl PeerFamilies for Descriptions {
+impl RemoteFamilies for Descriptions {
     fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let (name, known) = (self.tenants.name_of(tenant), self.known.read());
         let all = name.and_then(|name| known.get(&name)).into_iter().flat_map(BTreeMap::values);

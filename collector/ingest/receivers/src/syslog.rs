@@ -27,7 +27,7 @@ use pipeline::{Protocol, RefusedRequest, Telemetry};
 use service::auth::Auth;
 use service::bind::bind_udp;
 use service::config::ListenAddress;
-use service::{BindError, BindRequest, Caller, Environment, Listener, Server, Shutdown, bind};
+use service::{BindError, BindRequest, Caller, Listener, ProcessContext, Server, Shutdown, bind};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -108,8 +108,8 @@ impl SyslogListener {
     ///
     /// # Errors
     /// When the port cannot be bound.
-    pub fn bind(settings: SyslogSettings, environment: &Environment) -> Result<SyslogListener, BindError> {
-        let tls = environment.tls.clone().filter(|_| settings.transport == SyslogTransport::Tls);
+    pub fn bind(settings: SyslogSettings, process: &ProcessContext) -> Result<SyslogListener, BindError> {
+        let tls = process.tls.clone().filter(|_| settings.transport == SyslogTransport::Tls);
         // Other machines are admitted only by `allowed` or by a certificate.
         let request = BindRequest { key: &settings.key, address: &settings.address, has_credentials: true, tls };
         let (address, socket) = if settings.transport == SyslogTransport::Udp {
@@ -119,13 +119,7 @@ impl SyslogListener {
             let listener = bind(request)?;
             (listener.address(), Socket::Tcp(listener))
         };
-        Ok(SyslogListener {
-            socket,
-            address,
-            settings,
-            auth: environment.auth.clone(),
-            server: environment.server.clone(),
-        })
+        Ok(SyslogListener { socket, address, settings, auth: process.auth.clone(), server: process.server.clone() })
     }
 
     /// Receives messages until the shutdown, and then admits those that have arrived.

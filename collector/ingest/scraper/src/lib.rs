@@ -39,7 +39,7 @@ use discovery::Discovery;
 use fetch::Clients;
 use limits::RELOAD_INTERVAL;
 use receivers::Receiver;
-use service::{Caller, Environment, Shutdown};
+use service::{Caller, ProcessContext, Shutdown};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -81,7 +81,7 @@ impl Scraper {
     pub fn new(
         ScrapeSettings { files, tenant }: ScrapeSettings,
         receiver: Receiver,
-        environment: &Environment,
+        process: &ProcessContext,
     ) -> Scraper {
         let caller =
             Caller { tenant: tenant.clone(), name: "scraper".into(), ..Caller::local(([127, 0, 0, 1], 0).into()) };
@@ -90,8 +90,8 @@ impl Scraper {
             budget: receiver.budget().fair_share(),
             receiver,
             caller,
-            clock: environment.clock.clone(),
-            seed: environment.salt_seed,
+            clock: process.clock.clone(),
+            seed: process.salt_seed,
         };
         Scraper { files, context: Arc::new(context), targets: Targets::of(tenant) }
     }

@@ -47,7 +47,7 @@ mod suite_limits {
         let mut config = config();
         config.wal.segment_size.0 = 8 * basics::MIB;
         config.query.concurrency = 1;
-        let collector = Collector::start(&config, environment(dir.path())).await.unwrap();
+        let collector = Collector::start(&config, context(dir.path())).await.unwrap();
         let Addresses { otlp_http, web, .. } = collector.addresses();
         send_much(otlp_http).await;
         let short = || ask(web, "/api/v1/logs/search?q=front&limit=1");

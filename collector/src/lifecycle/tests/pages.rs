@@ -11,7 +11,7 @@ const STRANGER: (&str, &str) = ("origin", "https://evil.example");
 /// A collector that lets pages of one origin call.
 async fn started_for_pages(dir: &Path) -> Collector {
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    Collector::start(&config(), Environment { guard, ..environment(dir) }).await.unwrap()
+    Collector::start(&config(), ProcessContext { guard, ..context(dir) }).await.unwrap()
 }
 
 async fn call(
@@ -92,8 +92,8 @@ async fn a_permission_to_ask_is_none_to_pass() {
     let dir = tempfile::tempdir().unwrap();
     let (auth, [token]) = quotas::credentials(dir.path(), ["shop"]);
     let guard = Guard::new(&[], &[LISTED.1.to_owned()]);
-    let environment = Environment { guard, auth, ..environment(dir.path()) };
-    let collector = Collector::start(&config(), environment).await.unwrap();
+    let context = ProcessContext { guard, auth, ..context(dir.path()) };
+    let collector = Collector::start(&config(), context).await.unwrap();
     let web = collector.addresses().web;
     let query = [LISTED, ("access-control-request-method", "GET")];
     let permission = call(web, "OPTIONS", "/api/v1/logs/search", &query, "").await;

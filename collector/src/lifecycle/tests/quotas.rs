@@ -108,8 +108,8 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_reported_and_ot
     let (auth, [shop, bank]) = credentials(dir.path(), ["shop", "bank"]);
     let mut config = config();
     config.quotas.each_tenant = quota(1_000, 1_000);
-    let environment = Environment { clock: clock.clone(), auth, ..environment(dir.path()) };
-    let collector = Collector::start(&config, environment).await.unwrap();
+    let context = ProcessContext { clock: clock.clone(), auth, ..context(dir.path()) };
+    let collector = Collector::start(&config, context).await.unwrap();
     let post = |token: &str| {
         let address = collector.addresses().otlp_http;
         let token = token.to_owned();
@@ -143,8 +143,8 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_reported_and_ot
     // A restart reads back what was acknowledged, whatever the quota is by then.
     config.quotas.each_tenant = quota(1, 1);
     let (auth, [shop]) = credentials(dir.path(), ["shop"]);
-    let environment = Environment { auth, ..super::environment(dir.path()) };
-    let collector = Collector::start(&config, environment).await.unwrap();
+    let context = ProcessContext { auth, ..super::context(dir.path()) };
+    let collector = Collector::start(&config, context).await.unwrap();
     let stored =
         || collector.components.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>();
     eventually_async("all records are read back", async || stored() >= 4).await;
@@ -167,8 +167,8 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let mut config = config();
     config.quotas.each_tenant = quota(100, 400);
     config.quotas.tenants = [("bank".to_owned(), quota(10, 400)), ("vip".to_owned(), QuotaConfig::default())].into();
-    let environment = Environment { clock: clock.clone(), auth, ..environment(dir.path()) };
-    let collector = Collector::start(&config, environment).await.unwrap();
+    let context = ProcessContext { clock: clock.clone(), auth, ..context(dir.path()) };
+    let collector = Collector::start(&config, context).await.unwrap();
     let frame = harness::grpc_frame(&protobuf_of_length(400), false).to_vec();
     // The receiver accepts any HTTP version, and a refusal is nothing but headers: the small client can read it.
     let export = |token: &str| {
@@ -217,9 +217,9 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let length = message.encoded_len();
     let mut config = config();
     config.quotas.tenants = [("default".to_owned(), quota(length, 2 * length))].into();
-    let environment = Environment { clock: clock.clone(), ..environment(dir.path()) };
-    let own = format!("Bearer {}", environment.auth.own_token().expose());
-    let collector = Collector::start(&config, environment).await.unwrap();
+    let context = ProcessContext { clock: clock.clone(), ..context(dir.path()) };
+    let own = format!("Bearer {}", context.auth.own_token().expose());
+    let collector = Collector::start(&config, context).await.unwrap();
     let Addresses { otlp_grpc, otlp_http, .. } = collector.addresses();
     let mut client = LogsServiceClient::connect(format!("http://{otlp_grpc}")).await.unwrap();
     for _ in 0..2 {

@@ -62,11 +62,11 @@ pub struct LiveSeries {
     counting_panics: AtomicU64,
     /// The name of this collector, if it is one of several.
     collector: OnceLock<Arc<str>>,
-    peers: OnceLock<Box<dyn PeerFamilies>>,
+    remote_families: OnceLock<Box<dyn RemoteFamilies>>,
 }
 
 /// The metadata that senders gave to other collectors.
-pub trait PeerFamilies: std::fmt::Debug + Send + Sync {
+pub trait RemoteFamilies: std::fmt::Debug + Send + Sync {
     /// Those of a tenant whose names are wanted, in any order.
     fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView>;
 }
@@ -154,7 +154,7 @@ impl LiveSeries {
             last_totals: Mutex::default(),
             counting_panics: AtomicU64::new(0),
             collector: OnceLock::new(),
-            peers: OnceLock::new(),
+            remote_families: OnceLock::new(),
         }
     }
 
@@ -165,8 +165,8 @@ impl LiveSeries {
     }
 
     /// Includes the metadata of other collectors in [`LiveSeries::families`].
-    pub fn include_families(&self, peers: Box<dyn PeerFamilies>) {
-        self.peers.get_or_init(|| peers);
+    pub fn include_families(&self, remote_families: Box<dyn RemoteFamilies>) {
+        self.remote_families.get_or_init(|| remote_families);
     }
 
     /// Adds points, and passes the resulting samples to `sink`. Returns the rows that were dropped at a limit of the
@@ -324,7 +324,12 @@ impl LiveSeries {
     /// Like [`LiveSeries::families`], for some names. The texts of the others are not copied while ingestion waits.
     pub fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let mut families = self.own_families_named(tenant, is_wanted);
-        families.extend(self.peers.get().into_iter().flat_map(|peers| peers.families_named(tenant, is_wanted)));
+        families.extend(
+            self.remote_families
+                .get()
+                .into_iter()
+                .flat_map(|remote_families| remote_families.families_named(tenant, is_wanted)),
+        );
         first_of_each_name(families)
     }
 

@@ -45,7 +45,7 @@ pub use calls::{SpanLookup, WantedSpans};
 pub use collisions::Collision;
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
-pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, PeerFamilies};
+pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, RemoteFamilies};
 pub use writers::TwoWriters;
 
 #[doc(hidden)]

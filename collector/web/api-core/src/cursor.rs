@@ -28,7 +28,7 @@ pub struct CursorCodec {
 impl CursorCodec {
     /// Creates the codec for the signal of `state`.
     pub fn of(state: &QueryState) -> CursorCodec {
-        let is_shared = state.peers.is_some();
+        let is_shared = state.other_collectors.is_some();
         CursorCodec::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 

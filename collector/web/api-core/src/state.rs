@@ -5,8 +5,8 @@
 use crate::limits::{
     DISK_CHANGES_MAX, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX,
 };
+use crate::other_collectors::OtherCollectors;
 use crate::params::present;
-use crate::peers::Peers;
 use crate::response::BufferedResponse;
 use basics::{Clock, ErrorClass, MemoryBudget, TenantId};
 use live_series::LiveSeries;
@@ -66,7 +66,7 @@ pub struct QueryState {
     /// The data of other collectors that has not arrived yet.
     pub missing: Arc<MissingData>,
     /// Only with ClickHouse.
-    pub peers: Option<Arc<dyn Peers>>,
+    pub other_collectors: Option<Arc<dyn OtherCollectors>>,
     /// Ends live tails and exports.
     pub stop: Shutdown,
     /// One slot for each export that is being read.
@@ -95,7 +95,7 @@ impl QueryState {
             pool: Arc::new(QueryPool::new(clock.clone(), budget, settings)),
             clock,
             missing: Arc::default(),
-            peers: None,
+            other_collectors: None,
             stop: Shutdown::new(),
             exports: Arc::new(Slots::new(EXPORTS_MAX, EXPORTS_PER_TENANT_MAX)),
             tails: Arc::new(Slots::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)),
@@ -142,15 +142,15 @@ impl QueryState {
 
     /// Waits until a delete would find all that any collector has acknowledged.
     pub async fn prepare_delete(&self) {
-        if let Some(peers) = &self.peers {
-            peers.catch_up().await;
+        if let Some(other_collectors) = &self.other_collectors {
+            other_collectors.catch_up().await;
         }
     }
 
     /// Waits until a delete applies on all collectors.
     pub async fn finish_delete(&self) {
-        if let Some(peers) = &self.peers {
-            peers.spread().await;
+        if let Some(other_collectors) = &self.other_collectors {
+            other_collectors.spread().await;
         }
     }
 }

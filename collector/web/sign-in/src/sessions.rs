@@ -22,7 +22,7 @@ use service::auth::{Auth, named_tenant};
 use service::session::{SessionLookup, Sessions};
 use service::telemetry::AUDIT_TARGET;
 use service::{
-    Caller, ConnectionInfo, Environment, Proof, Refusal, Revocable, Scope, Secret, ShownCredential, Standing, Tasks,
+    Caller, ConnectionInfo, ProcessContext, Proof, Refusal, Revocable, Scope, Secret, ShownCredential, Standing, Tasks,
 };
 use std::fmt;
 use std::net::IpAddr;
@@ -80,8 +80,8 @@ impl SignIn {
     ///
     /// # Errors
     /// When the client's secret or the provider's authorities cannot be read.
-    pub fn open(config: &SignInConfig, environment: &Environment) -> Result<SignIn, ProviderError> {
-        let Environment { auth, clock, disk, data_dir, .. } = environment;
+    pub fn open(config: &SignInConfig, context: &ProcessContext) -> Result<SignIn, ProviderError> {
+        let ProcessContext { auth, clock, disk, data_dir, .. } = context;
         let max_age = config.max_age.0;
         Ok(SignIn(Arc::new(Shared {
             auth: auth.clone(),

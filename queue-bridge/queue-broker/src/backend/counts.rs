@@ -103,7 +103,7 @@ impl BrokerBackend {
                 .read(|window, now| (window.len() as u64, window.leased_count(now), window.oldest_at(), window.counts))
         };
         let (held, in_flight, oldest_held, counts) = session.map(read).unwrap_or_default();
-        let (now, mut all) = (self.environment.clock.now(), self.counts.lock());
+        let (now, mut all) = (self.context.clock.now(), self.counts.lock());
         let figures = all.queues.entry(subscription.queue.name.clone()).or_default();
         let retrying: u64 = figures.retries.range(now.0 / RETRY_BUCKET_NANOS..).map(|(_, count)| count).sum();
         let depth = figures.at_broker.waiting + held + retrying;

@@ -169,7 +169,7 @@ impl BrokerBackend {
     }
 
     fn open_dead(&self, received: Received) -> (DeadLetter, Envelope) {
-        let (message, envelope) = Envelope::open(received, &self.environment.sequences, self.environment.clock.now());
+        let (message, envelope) = Envelope::open(received, &self.context.sequences, self.context.clock.now());
         let (reason, dead_since) = envelope.dead.unwrap_or((DeadReason::Refused, message.published_at()));
         (
             DeadLetter { message, reason, error: envelope.error.clone(), attempts: envelope.attempts, dead_since },

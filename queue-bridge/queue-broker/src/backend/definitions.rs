@@ -46,7 +46,7 @@ impl BrokerBackend {
         if !self.catalogue.read().topics.contains_key(&name) {
             self.admit_definition(tenant, &name)?;
             self.broker.create_topic(&name).await?;
-            let created_at = self.environment.clock.now().0;
+            let created_at = self.context.clock.now().0;
             let generation = self.catalogue.read().next_generation(&Destination::Topic(name.clone()));
             let (tenant, topic) = (tenant.to_string(), topic.to_string());
             self.write(&key, Change::Topic { tenant, topic, created_at, generation }).await?;
@@ -119,7 +119,7 @@ impl BrokerBackend {
         let generation = self.catalogue.read().next_generation(&Destination::Queue(name.clone()));
         let mut queue = Queue { name, topic: Some(topic), takes_backlog, generation };
         self.broker.plan_queue(&mut queue).await?;
-        let subscription = Subscription { id: of.to_id(), queue, created_at: self.environment.clock.now(), settings };
+        let subscription = Subscription { id: of.to_id(), queue, created_at: self.context.clock.now(), settings };
         self.broker.create_queue(&subscription.queue).await?;
         // A new group starts with the oldest message by itself, and one of native consumers keeps its place.
         if start != TopicPosition::Earliest && self.kind().supports(Capability::Seeking) {

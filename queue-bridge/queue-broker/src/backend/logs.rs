@@ -171,7 +171,7 @@ impl BrokerBackend {
                 && let Ok(announcement) = serde_json::from_slice::<Announcement>(&record?.value)
             {
                 let is_own = announcement.id == self.address.id;
-                self.replicas.lock().hear(announcement, self.environment.clock.monotonic());
+                self.replicas.lock().hear(announcement, self.context.clock.monotonic());
                 self.heard.notify_waiters();
                 // Hearing our own announcement proves that both writing and reading work, which ends an outage.
                 if is_own

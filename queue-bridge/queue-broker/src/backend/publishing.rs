@@ -25,7 +25,7 @@ impl BrokerBackend {
                 QueueError::Invalid(format!("a batch may contain at most {PUBLISH_MESSAGES_MAX} messages")).into()
             );
         }
-        let (first, mut bytes) = (self.environment.sequences.take(messages.len() as u64, now), 0);
+        let (first, mut bytes) = (self.context.sequences.take(messages.len() as u64, now), 0);
         let admit = |(message, sequence): (&'m NewMessage, u64)| {
             bytes += message.check()?;
             // This backend cannot deduplicate, so an idempotency key is refused rather than ignored. Every CloudEvent
@@ -95,7 +95,7 @@ impl BrokerBackend {
 
     /// Publishes messages to their destinations, or to a delay step if they are not due. Returns an outcome for each.
     pub(super) async fn send(&self, messages: Vec<(Outgoing<'_>, &Destination)>) -> Vec<Result<(), BackendError>> {
-        let now = self.environment.clock.now();
+        let now = self.context.clock.now();
         let mut outcomes: Vec<_> = messages.iter().map(|_| Err(BackendError::Internal)).collect();
         // Messages are grouped by the destination or delay step that they go to next. The groups are published
         // concurrently, and order is kept only within each.

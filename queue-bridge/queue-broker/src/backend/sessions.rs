@@ -125,11 +125,11 @@ impl BrokerBackend {
             return Err(BackendError::NotOwner);
         }
         let claim = sessions.entry(queue.name.clone()).or_insert_with(|| {
-            let session = Arc::new(Session::new(queue.clone(), settings.clone(), self.environment.clone()));
+            let session = Arc::new(Session::new(queue.clone(), settings.clone(), self.context.clone()));
             self.tasks.spawn("consumer of a queue", this.run_session(session.clone()));
             // The claim is announced at once, to shorten the time in which replicas disagree about the owner.
             self.announce.notify_one();
-            Claim { session, since: self.environment.clock.now() }
+            Claim { session, since: self.context.clock.now() }
         });
         Ok(claim.session.clone())
     }
@@ -205,7 +205,7 @@ impl BrokerBackend {
             self.counts.lock().note_retries(
                 session.queue(),
                 confirmed.map(|(parcel, _)| parcel),
-                self.environment.clock.now(),
+                self.context.clock.now(),
             );
             // Only a confirmed copy lets the original be acknowledged. A crash in between duplicates the message, but
             // cannot lose it.

@@ -7,7 +7,7 @@ use queue_backend::{BackendError, Pull, QueueBackend, ReplicaAddress};
 use queue_engine::{Action, DeadReason, Delivery, Name, NewMessage, PageSize, PullRequest, Settled};
 use queue_engine::{SubscriptionRef, SubscriptionSettings, TopicPosition};
 use service::auth::Auth;
-use service::{ConnectionPlan, Connections, Environment, Guard, Health, Registry, Secret, Server, Shutdown};
+use service::{ConnectionPlan, Connections, Guard, Health, ProcessContext, Registry, Secret, Server, Shutdown};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -35,7 +35,7 @@ impl Clock for PausedClock {
 pub(super) struct Replica {
     pub(super) broker: SimulatedBroker,
     pub(super) backend: Arc<BrokerBackend>,
-    pub(super) environment: Environment,
+    pub(super) context: ProcessContext,
     pub(super) tenant: TenantName,
     pub(super) topic: Name,
     subscription: Name,
@@ -44,26 +44,26 @@ pub(super) struct Replica {
 impl Replica {
     /// Starts the only replica of a new broker, and creates the subscription.
     pub(super) async fn start(settings: SubscriptionSettings) -> Replica {
-        let replica = Replica::connect(SimulatedBroker::default(), environment(), 1).await;
+        let replica = Replica::connect(SimulatedBroker::default(), context(), 1).await;
         replica.subscribe(settings).await;
         replica
     }
 
     /// Starts a further replica of the same broker.
     pub(super) async fn start_another(&self, id: u64) -> Replica {
-        Replica::connect(self.broker.clone(), self.environment.clone(), id).await
+        Replica::connect(self.broker.clone(), self.context.clone(), id).await
     }
 
-    async fn connect(broker: SimulatedBroker, environment: Environment, id: u64) -> Replica {
+    async fn connect(broker: SimulatedBroker, context: ProcessContext, id: u64) -> Replica {
         let token = Secret::new(String::new());
         let address = ReplicaAddress { id, authority: String::new(), certificate: String::new(), token };
         let settings = BrokerSettings { address, prefetch: 100, is_needed: true };
-        let backend = BrokerBackend::start(Arc::new(broker.clone()), settings, &environment);
+        let backend = BrokerBackend::start(Arc::new(broker.clone()), settings, &context);
         backend.started().await.unwrap();
         Replica {
             broker,
             backend,
-            environment,
+            context,
             tenant: TenantName::default_tenant(),
             topic: "orders".parse().unwrap(),
             subscription: "billing".parse().unwrap(),
@@ -75,7 +75,7 @@ impl Replica {
         Replica {
             broker: self.broker.clone(),
             backend: self.backend.clone(),
-            environment: self.environment.clone(),
+            context: self.context.clone(),
             tenant: self.tenant.clone(),
             topic: topic.parse().unwrap(),
             subscription: subscription.parse().unwrap(),
@@ -87,7 +87,7 @@ impl Replica {
     }
 
     pub(super) fn now(&self) -> Timestamp {
-        self.environment.clock.now()
+        self.context.clock.now()
     }
 
     /// Creates or changes the subscription.
@@ -110,7 +110,7 @@ impl Replica {
     /// Waits up to `wait` for messages.
     pub(super) async fn try_pull(&self, request: PullRequest, wait: Duration) -> Result<Vec<Delivery>, BackendError> {
         let stop = Shutdown::new();
-        let memory = &self.environment.budget;
+        let memory = &self.context.budget;
         Pull { backend: &*self.backend, of: self.subscription(), request, memory, stop: &stop }.within(wait).await
     }
 
@@ -171,11 +171,11 @@ pub(super) async fn wait(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-fn environment() -> Environment {
+fn context() -> ProcessContext {
     let budget = MemoryBudget::new(MEMORY_BYTES);
     let registry = Registry::new();
     let plan = ConnectionPlan { per_port: 1, page: 1, cache_clients: 1 };
-    Environment {
+    ProcessContext {
         disk: Arc::new(OsDisk),
         clock: Arc::new(PausedClock(Instant::now())),
         server: Server::within(&budget, &plan, &registry),

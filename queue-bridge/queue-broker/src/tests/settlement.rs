@@ -134,7 +134,7 @@ async fn a_second_replica_gets_no_message_until_the_first_has_stopped() {
     let first = replica_with(&["a"]).await;
     first.pull(&["a"]).await;
     let second = first.start_another(2).await;
-    let outcome = second.backend.pull(second.subscription(), REQUEST, &second.environment.budget).await;
+    let outcome = second.backend.pull(second.subscription(), REQUEST, &second.context.budget).await;
     assert!(matches!(outcome, Err(BackendError::NotOwner)));
     first.stop().await;
     wait(1).await;

@@ -1,7 +1,7 @@
 //! A queue on a disk in memory, with one topic and one subscription that most tests use.
 
 use crate::{
-    Action, Delivery, Engine, EngineEnvironment, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, Published,
+    Action, Delivery, Engine, EngineContext, EngineSettings, HeaderValue, Name, NewMessage, OpenReport, Published,
     PullRequest, Pulled, QueueError, Receipt, Settled, SubscriptionNumber, SubscriptionRef, WhenDurable,
 };
 use basics::{Clock, Disk, GIB, MIB, MemoryBudget, TenantName, Timestamp};
@@ -109,7 +109,7 @@ impl Queue {
     ) -> Result<Queue, QueueError> {
         let ready = Arc::new(Mutex::new(Vec::new()));
         let heard = ready.clone();
-        let environment = EngineEnvironment {
+        let context = EngineContext {
             disk: Arc::new(disk.clone()) as Arc<dyn Disk>,
             clock: clock.clone(),
             budget: MemoryBudget::new(GIB),
@@ -117,7 +117,7 @@ impl Queue {
             run_id: RUN_COUNT.fetch_add(1, Ordering::Relaxed) + 1,
             on_ready: Box::new(move |subscription| heard.lock().unwrap().push(subscription)),
         };
-        let opened = crate::open(settings, environment)?;
+        let opened = crate::open(settings, context)?;
         let wal_writer = opened.wal_writer;
         let writer = std::thread::spawn(move || wal_writer.run());
         Ok(Queue { engine: opened.engine, clock, report: opened.report, ready, writer: Some(writer) })

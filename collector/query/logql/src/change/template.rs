@@ -11,7 +11,7 @@ mod times;
 use crate::entry::Entry;
 use crate::limits::{ERROR_DETAILS_CHARS_MAX, LABEL_BYTES};
 use crate::parse::Re2;
-use go_template::{Dialect, Environment, Program, Settings, Value};
+use go_template::{Dialect, Program, Runtime, Settings, Value};
 use model::Spend;
 use regexes::Regexes;
 use std::borrow::Cow;
@@ -44,8 +44,8 @@ pub(crate) enum Template {
     Label(Box<str>),
 }
 
-/// The environment of a template for one line.
-struct LineEnvironment<'a, E> {
+/// The runtime of a template for one line.
+struct LineRuntime<'a, E> {
     line: &'a str,
     /// The time of the line and that of the query, in nanoseconds.
     times: (i64, i64),
@@ -79,12 +79,12 @@ impl Template {
                     total_bytes_max: 2 * entry.room,
                     is_json: false,
                 };
-                let mut environment = {
+                let mut runtime = {
                     let (times, text_bytes_max) = ((entry.time.0, entry.now.0), settings.text_bytes_max);
-                    LineEnvironment { line, times, regexes, text_bytes_max, spend, stop: None }
+                    LineRuntime { line, times, regexes, text_bytes_max, spend, stop: None }
                 };
-                let result = go_template::run(program, &labels(program, entry, spend)?, &mut environment, settings);
-                environment.stop.map_or(Ok(result), Err)?
+                let result = go_template::run(program, &labels(program, entry, spend)?, &mut runtime, settings);
+                runtime.stop.map_or(Ok(result), Err)?
             }
         };
         match result {
@@ -107,7 +107,7 @@ fn labels<E>(program: &Program, entry: &Entry<'_>, spend: Spend<'_, E>) -> Resul
     Ok(Value::Labels(labels))
 }
 
-impl<E> Environment for LineEnvironment<'_, E> {
+impl<E> Runtime for LineRuntime<'_, E> {
     fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
         let (regexes, bytes_max) = (self.regexes, self.text_bytes_max);
         let value = match (name, arguments) {

@@ -234,7 +234,7 @@ fn answer(
 
 fn name_of_other(state: &QueryState, collector: EvaluatedBy) -> Option<String> {
     let EvaluatedBy::Other(Some(id)) = collector else { return None };
-    state.peers.as_ref()?.name_of(id)
+    state.other_collectors.as_ref()?.name_of(id)
 }
 
 fn id_of(labels: &LabelSet) -> String {

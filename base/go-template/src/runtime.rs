@@ -5,7 +5,7 @@ use super::value::Value;
 /// The names that a template may use in addition to Go's own.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Dialect {
-    /// The functions of [`Environment::call`], which replace built-in functions of the same name. If `tmpl` is listed,
+    /// The functions of [`Runtime::call`], which replace built-in functions of the same name. If `tmpl` is listed,
     /// the engine provides it: it runs a named template and returns the output.
     pub functions: &'static [&'static str],
     /// Predefined variables, each with the field of the data that it holds.
@@ -24,7 +24,7 @@ pub struct Settings {
 }
 
 /// The caller's side of a running template. An error from any method ends the run.
-pub trait Environment {
+pub trait Runtime {
     /// Calls one of [`Dialect::functions`].
     fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String>;
 

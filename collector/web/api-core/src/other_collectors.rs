@@ -1,10 +1,10 @@
-//! The other collectors that store in the same ClickHouse, as deletes and alerts need them. The crate `collector` implements [`Peers`].
+//! The other collectors that store in the same ClickHouse, as deletes and alerts need them. The crate `collector` implements [`OtherCollectors`].
 
 use model::CollectorId;
 use service::BoxFuture;
 
 /// The collectors of one ClickHouse.
-pub trait Peers: Send + Sync {
+pub trait OtherCollectors: Send + Sync {
     /// What people call a collector, if it is known.
     fn name_of(&self, collector: CollectorId) -> Option<String>;
 

@@ -11,7 +11,7 @@ use crate::{Connections, Guard, Health, Registry, Server};
 
 /// What the process provides to each of its services: storage, time, memory and shared state.
 #[derive(Clone)]
-pub struct Environment {
+pub struct ProcessContext {
     /// Where files are kept.
     pub disk: Arc<dyn Disk>,
     /// The clock.
