@@ -1,6 +1,7 @@
 //! The limits of this crate, and what happens at each.
 
 use basics::{KIB, MIB};
+use model::limits::{KEY_CHARGE_BYTES, NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
 use std::time::Duration;
 
 /// Most records of one request; at one more the request is refused as too large.
@@ -77,26 +78,11 @@ pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 /// Most field violations in one response; more are left out.
 pub const VIOLATIONS_MAX: usize = 16;
 
-/// What a record is charged besides its texts and attributes: its columns decoded and in the head.
-pub const RECORD_CHARGE_BYTES: u64 = 160;
-
-/// What an attribute of a record is charged besides its text: its columns decoded and in the head.
-pub const ATTRIBUTE_CHARGE_BYTES: u64 = 32;
-
-/// What a key not seen lately is charged besides its text: an entry in the batch's dictionary and its index.
-pub const KEY_CHARGE_BYTES: u64 = 128;
-
-/// What a stream (a resource with a scope) is charged besides its attributes.
-pub const STREAM_CHARGE_BYTES: u64 = 512;
-
 /// Most buckets of a histogram and most quantiles of a summary. SDKs send up to 160, and some libraries for timers 276.
 pub const BUCKETS_MAX: u64 = 1_024;
 
 /// What a metric is charged besides its texts: its name, unit and kind in a batch.
 pub const METRIC_CHARGE_BYTES: u64 = 128;
-
-/// What each value, nested ones included, of a resource or scope is charged besides its text.
-pub const NODE_CHARGE_BYTES: u64 = 128;
 
 /// Longest name or namespace that a proxy's records are assigned to; with a longer one they keep what was sent. It is the
 /// limit of names in Kubernetes.

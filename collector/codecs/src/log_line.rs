@@ -29,9 +29,9 @@ mod reader;
 mod resource;
 pub(crate) mod time;
 
-use crate::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, RECORD_CHARGE_BYTES};
 use basics::Timestamp;
 use exception::Exceptions;
+use model::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, RECORD_CHARGE_BYTES};
 use model::{DecodedRecords, LineSyntax, TextColumn, ValueKind, Zone};
 use names::Meaning;
 use reader::{Reader, Sent};

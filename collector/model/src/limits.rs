@@ -36,3 +36,18 @@ pub const HISTOGRAM_BUCKETS_MAX: usize = 4096;
 /// Most bytes of the names and values of an exemplar's labels: the 128 characters of OpenMetrics. An exemplar with more
 /// is dropped, and its sample is kept.
 pub const EXEMPLAR_LABEL_BYTES_MAX: usize = 512;
+
+/// What a record is charged besides its texts and attributes: its columns decoded and in the head.
+pub const RECORD_CHARGE_BYTES: u64 = 160;
+
+/// What an attribute of a record is charged besides its text: its columns decoded and in the head.
+pub const ATTRIBUTE_CHARGE_BYTES: u64 = 32;
+
+/// What a key not seen lately is charged besides its text: an entry in the batch's dictionary and its index.
+pub const KEY_CHARGE_BYTES: u64 = 128;
+
+/// What a stream (a resource with a scope) is charged besides its attributes.
+pub const STREAM_CHARGE_BYTES: u64 = 512;
+
+/// What each value, nested ones included, of a resource or scope is charged besides its text.
+pub const NODE_CHARGE_BYTES: u64 = 128;

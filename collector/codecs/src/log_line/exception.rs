@@ -3,7 +3,8 @@
 use super::names::Text;
 use super::reader::Texts;
 use super::{Allowance, crash};
-use crate::limits::{ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES};
+use crate::limits::EXCEPTION_KEYS_CHARGE_BYTES;
+use model::limits::ATTRIBUTE_CHARGE_BYTES;
 use model::{AttributeRows, TextColumn, ValueKind, json};
 use std::mem::take;
 use std::ops::Range;

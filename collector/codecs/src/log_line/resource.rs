@@ -6,8 +6,9 @@
 use super::Allowance;
 use super::names::Text;
 use super::reader::Texts;
-use crate::limits::{LINE_STREAMS_MAX, NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
+use crate::limits::LINE_STREAMS_MAX;
 use crate::pod_name;
+use model::limits::{NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
 use model::{Attributes, DecodedRecords, Stream, Value, is_placeholder_service};
 use std::collections::BTreeMap;
 

@@ -2,9 +2,9 @@
 
 use super::build::{self, RECEIVED};
 use super::hostile::{around, nest};
-use crate::limits::RECORD_CHARGE_BYTES;
 use crate::otlp::records::{decode, validate};
 use model::Signal;
+use model::limits::RECORD_CHARGE_BYTES;
 use testkit::allocation::{Counting, measure};
 
 #[global_allocator]

@@ -3,8 +3,8 @@
 use super::decode::Decoder;
 use super::validate::{RecordFindings, Validator};
 use crate::limits::{
-    ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES,
-    LINE_STREAM_CHARGE_BYTES, LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
+    EXCEPTION_KEYS_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES,
+    LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
 };
 use crate::log_line::{crash, joined};
 use crate::otlp::schema::log_record;
@@ -12,6 +12,7 @@ use crate::otlp::severity;
 use crate::otlp::value::{Scalar, find_scalar, merge_value};
 use crate::protobuf::{Fields, Malformed, text};
 use memchr::memmem::Finder;
+use model::limits::ATTRIBUTE_CHARGE_BYTES;
 use model::{DecodedRecords, LineSyntax, Value, ValueKind};
 use std::sync::LazyLock;
 

@@ -9,16 +9,16 @@ use super::log_record::LineCharges;
 use super::point::PointKind;
 use super::{RecordLimits, RejectReason, Rejection, Validation};
 use crate::CodecError;
-use crate::limits::{
-    ATTRIBUTE_CHARGE_BYTES, ENVELOPES_MAX, HEAD_BYTES_MAX, KEY_CHARGE_BYTES, KEYS_REMEMBERED, NODE_CHARGE_BYTES,
-    RECORD_CHARGE_BYTES, RECORDS_MAX, STREAM_CHARGE_BYTES, VALUE_DEPTH_MAX,
-};
+use crate::limits::{ENVELOPES_MAX, HEAD_BYTES_MAX, KEYS_REMEMBERED, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::schema::{entity_ref, export_request, resource, resource_records, scope, scope_records};
 use crate::otlp::value::Weight;
 use crate::protobuf::{Fields, Malformed};
 use crate::proxies;
 use basics::Timestamp;
 use model::Telemetry;
+use model::limits::{
+    ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, NODE_CHARGE_BYTES, RECORD_CHARGE_BYTES, STREAM_CHARGE_BYTES,
+};
 
 /// Validates a request, counts its records and estimates their memory.
 ///
