@@ -26,17 +26,17 @@ const PAUSE_INTERVALS: u32 = 20;
 
 /// How trouble recurs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Bursts {
-    pub(super) count: usize,
+pub(crate) struct Bursts {
+    pub(crate) count: usize,
     /// The longest pause between two of them.
-    pub(super) pause: Duration,
+    pub(crate) pause: Duration,
 }
 
 impl Bursts {
-    pub(super) const ONE: Bursts = Bursts { count: 1, pause: Duration::ZERO };
+    pub(crate) const ONE: Bursts = Bursts { count: 1, pause: Duration::ZERO };
 
     /// The bursts among the times of bad spans.
-    pub(super) fn among(times: impl Iterator<Item = Timestamp>) -> Bursts {
+    pub(crate) fn among(times: impl Iterator<Item = Timestamp>) -> Bursts {
         let mut times: Vec<Timestamp> = times.collect();
         times.sort_unstable();
         let mut gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1].since(pair[0])).collect();
@@ -57,18 +57,18 @@ impl Bursts {
     }
 
     /// Combines two views of the same trouble.
-    pub(super) fn or(self, other: Bursts) -> Bursts {
+    pub(crate) fn or(self, other: Bursts) -> Bursts {
         Bursts { count: self.count.max(other.count), pause: self.pause.max(other.pause) }
     }
 
     /// Whether another burst is to be expected after this much quiet.
-    pub(super) fn is_pause(self, quiet: Duration) -> bool {
+    pub(crate) fn is_pause(self, quiet: Duration) -> bool {
         self.count > 1 && quiet <= self.pause.min(PAUSE_MAX) * 3 / 2
     }
 }
 
 /// Extends an episode of short bursts by the bursts before and after it.
-pub(super) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
+pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
     let between = |from: usize, until: usize| grid.time_of(until).since(grid.time_of(from));
     let calm = calm_of(cells);
     // Group the suspicious cells into runs, across pauses that are too short to separate two bursts.

@@ -8,14 +8,17 @@
 //!
 //! Start at [`findings`].
 
-use crate::{Fault, FaultKind, Finding, FindingsRequest, FindingsResult, FindingsSources, TrackedIncident, look};
+use crate::detection::look;
+use crate::request::FindingsRequest;
+use crate::result::FindingsResult;
+use crate::sources::FindingsSources;
+use crate::{Fault, FaultKind, Finding, TrackedIncident};
 use basics::Timestamp;
 use executor::{QueryError, QueryGuard};
 use insights::query_text::of_service;
 use insights::{Environments, compared_from, first_match, queries_of};
 use model::{Environment, Present, SeriesOfEnvironment, SeriesSource, TimeRange};
 use record_store::Snapshot;
-
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -178,7 +181,7 @@ impl FindingsResult {
 }
 
 /// The id of a finding without its environment, which it gets or loses as other environments come and go.
-pub(super) fn unmarked_id(finding: &Finding) -> &str {
+pub(crate) fn unmarked_id(finding: &Finding) -> &str {
     finding.id().rsplit_once(ID_MARK).map_or(finding.id(), |(id, _)| id)
 }
 

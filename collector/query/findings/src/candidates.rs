@@ -3,7 +3,7 @@
 //! Failures are tested for each operation, and then for the remaining operations of a service or a callee together: a new
 //! operation has no calm times. Durations are tested far beyond the usual ones, and at the margins of the gate.
 
-use crate::Inquiry;
+use crate::context::Inquiry;
 use crate::episodes::{Cell, Episode, LIKELIER, episodes, rise, shift, shifted, sum};
 use crate::operations::{Course, Courses, Example, Operation, rounded_up, slow_from};
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
@@ -42,7 +42,7 @@ const INTERPOLATION_ERROR: f64 = 0.03;
 
 /// What is looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(crate) enum Trouble {
     Failure,
     /// Spans that take this many nanoseconds or more.
     Delay(i64),
@@ -50,27 +50,27 @@ pub(super) enum Trouble {
 
 /// An episode of one operation, or the failures of several.
 #[derive(Debug)]
-pub(super) struct Candidate {
+pub(crate) struct Candidate {
     /// At least one. They differ only in their names.
-    pub(super) operations: Vec<Operation>,
-    pub(super) episode: Episode,
-    pub(super) trouble: Trouble,
-    pub(super) examples: Vec<Example>,
+    pub(crate) operations: Vec<Operation>,
+    pub(crate) episode: Episode,
+    pub(crate) trouble: Trouble,
+    pub(crate) examples: Vec<Example>,
     /// It is too small to be a fault of the whole operation.
-    pub(super) is_faint: bool,
+    pub(crate) is_faint: bool,
     /// It is too short to be told from noise by its durations alone.
-    pub(super) is_brief: bool,
+    pub(crate) is_brief: bool,
 }
 
 /// The clearest candidates, then the clearest faint ones. `is_wanted` selects operations.
-pub(super) fn candidates(
+pub(crate) fn candidates(
     inquiry: &Inquiry<'_>,
     courses: &Courses,
     is_wanted: &dyn Fn(&Operation) -> bool,
 ) -> Vec<Candidate> {
     // The more operations there are, the more of them look bad by chance.
     let faint_min = (courses.all.len() as f64).ln()
-        + if courses.spans > crate::READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
+        + if courses.spans > crate::context::READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
     let mut search = Search { inquiry, faint_min, found: Vec::new() };
     let all: Vec<_> =
         courses.all.iter().filter(|(operation, _)| !operation.is_duplicate && is_wanted(operation)).collect();
@@ -237,12 +237,12 @@ impl Search<'_> {
 }
 
 /// Whether work that failed often before clearly fails twice as often. That is the gate's margin.
-pub(super) fn has_doubled(within: Cell, before: Cell) -> bool {
+pub(crate) fn has_doubled(within: Cell, before: Cell) -> bool {
     within.share() >= (FAILURE_MARGIN.0 * before.share()).max(DOUBLED_SHARE_MIN) && shifted(within, before) >= LIKELIER
 }
 
 impl Trouble {
-    pub(super) fn slow_nanos(self) -> Option<i64> {
+    pub(crate) fn slow_nanos(self) -> Option<i64> {
         match self {
             Trouble::Failure => None,
             Trouble::Delay(nanos) => Some(nanos),

@@ -1,19 +1,17 @@
 //! Makes a [`Fault`] of a draft: its times, its figures, and what its bad spans share.
 
-use crate::Inquiry;
 use crate::bursts::Bursts;
+use crate::context::Inquiry;
 use crate::draft::Draft;
 use crate::episodes::Episode;
+use crate::evidence::Evidence;
 use crate::fault::Fault;
 use crate::measured::{Measured, count_matches, measure};
 use crate::messages::end_of;
-use crate::operations::Courses;
-use crate::sample::Sample;
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
 use model::{Filter, Record, Signal, TimeRange};
-use record_store::Snapshot;
 use std::time::Duration;
 
 /// Most bad spans at the start of an episode that are taken for strays, and the least quiet after them: in intervals
@@ -26,19 +24,9 @@ const STRAY_GAP_MIN: Duration = Duration::from_secs(10);
 /// With fewer expected cases, a few good spans of rare work would pass for a recovery.
 const RECOVERED_CASES: f64 = 2.0;
 
-/// What is known about the spans of the examined time.
-#[derive(Clone, Copy)]
-pub(super) struct Evidence<'a> {
-    pub(super) spans: &'a Snapshot,
-    pub(super) courses: &'a Courses,
-    pub(super) sample: &'a Sample,
-    /// The time that a search for records covers.
-    pub(super) searched: Duration,
-}
-
 /// Counts the spans of a draft that `query_text` selects, from the first bad one of its episode to the last. `None` when none
 /// was bad in the range.
-pub(super) fn measure_episode(
+pub(crate) fn measure_episode(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
@@ -50,7 +38,7 @@ pub(super) fn measure_episode(
 }
 
 /// Like [`measure_episode`], for any fault whose query finds its bad spans. It gets its times.
-pub(super) fn measure_within(
+pub(crate) fn measure_within(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     fault: Fault,
@@ -91,7 +79,7 @@ fn without_strays(first: &[Timestamp], last: Timestamp, count: u64) -> Option<Ti
 }
 
 /// Completes a fault that [`measure_episode`] has counted.
-pub(super) fn described(
+pub(crate) fn described(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
@@ -143,7 +131,7 @@ fn extended(
 }
 
 /// The newest spans that a query selects, from the last part of a range.
-pub(super) fn sample(
+pub(crate) fn sample(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     query_text: &str,

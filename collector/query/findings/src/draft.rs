@@ -23,34 +23,34 @@ const THRESHOLDS_APART: i64 = 4;
 
 /// Where traces led to.
 #[derive(Debug, Clone)]
-pub(super) struct Draft {
-    pub(super) service: Box<str>,
-    pub(super) called: Option<Called>,
-    pub(super) caller: Option<Caller>,
-    pub(super) refusal: Option<ProxyRefusal>,
+pub(crate) struct Draft {
+    pub(crate) service: Box<str>,
+    pub(crate) called: Option<Called>,
+    pub(crate) caller: Option<Caller>,
+    pub(crate) refusal: Option<ProxyRefusal>,
     /// At least one. One service reports them, in one way.
-    pub(super) operations: BTreeSet<Operation>,
-    pub(super) episode: Episode,
+    pub(crate) operations: BTreeSet<Operation>,
+    pub(crate) episode: Episode,
     /// The first cell in which the episode may have begun, since the work had no spans in between.
-    pub(super) earliest: usize,
-    pub(super) has_failures: bool,
-    pub(super) slow_nanos: Option<i64>,
-    pub(super) passed_on_by: Vec<Box<str>>,
+    pub(crate) earliest: usize,
+    pub(crate) has_failures: bool,
+    pub(crate) slow_nanos: Option<i64>,
+    pub(crate) passed_on_by: Vec<Box<str>>,
     /// The trouble began in the episode's own operation.
-    pub(super) is_own: bool,
+    pub(crate) is_own: bool,
     /// Traces show that it fails by itself clearly more often than it failed before.
-    pub(super) fails_by_itself: bool,
+    pub(crate) fails_by_itself: bool,
     /// How many bad spans are one observation, since they are in one trace.
-    pub(super) per_trace: f64,
-    pub(super) bursts: Bursts,
-    pub(super) detail: Option<Detail>,
+    pub(crate) per_trace: f64,
+    pub(crate) bursts: Bursts,
+    pub(crate) detail: Option<Detail>,
     /// Requests that failed or waited because of the work, the nearest first. Often only these name the tenant.
-    pub(super) requests: Vec<Draft>,
+    pub(crate) requests: Vec<Draft>,
 }
 
 /// One draft for each place and beginning. The origin of the trouble sets the time; operations that only noticed it do not
 /// extend it.
-pub(super) fn merged(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
+pub(crate) fn merged(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
     drafts.sort_by_key(|draft| (!draft.is_own, draft.episode.from));
     let mut merged: Vec<Draft> = Vec::new();
     for draft in drafts {
@@ -64,7 +64,7 @@ pub(super) fn merged(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
 
 /// Leaves out the requests that fail more only because they pass on another fault. A few of their traces still lead to themselves,
 /// as they always did.
-pub(super) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
+pub(crate) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
     let is_echo = |draft: &Draft| {
         let is_passed_on = |other: &Draft| {
             other.has_failures
@@ -84,7 +84,7 @@ pub(super) fn without_echoes(drafts: &[Draft]) -> Vec<Draft> {
 
 /// Blames slow calls on the service that they have in common. A service without CPU, or with a slow network, sees all its
 /// callees as slow, although their own spans are as fast as before.
-pub(super) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
+pub(crate) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft> {
     let is_slow_call = |draft: &Draft| !draft.has_failures && draft.first().is_outgoing() && draft.detail.is_none();
     let callers: BTreeSet<Box<str>> =
         drafts.iter().filter(|one| is_slow_call(one)).map(|one| one.reporter().into()).collect();
@@ -126,7 +126,7 @@ pub(super) fn with_common_ends(mut drafts: Vec<Draft>, grid: Grid) -> Vec<Draft>
 
 impl Draft {
     /// All spans of an operation during an episode.
-    pub(super) fn of(operation: &Operation, episode: Episode) -> Draft {
+    pub(crate) fn of(operation: &Operation, episode: Episode) -> Draft {
         Draft {
             service: operation.service.clone(),
             called: None,
@@ -170,12 +170,12 @@ impl Draft {
         self.slow_nanos.filter(|_| !self.has_failures).map_or(is_failed, |slow| nanos >= slow)
     }
 
-    pub(super) fn is_bad_record(&self, record: &Record) -> bool {
+    pub(crate) fn is_bad_record(&self, record: &Record) -> bool {
         record.span.is_some_and(|span| self.is_bad(span.status == SpanStatus::Error, span.duration_nanos))
     }
 
     /// The queries for the bad and the good spans among those of a query.
-    pub(super) fn bad_and_good(&self, query_text: &str) -> (String, String) {
+    pub(crate) fn bad_and_good(&self, query_text: &str) -> (String, String) {
         match self.slow_nanos.filter(|_| !self.has_failures).map(Amount::of_nanos) {
             Some(slow) => (format!("{query_text} duration>={slow}"), format!("{query_text} duration<{slow}")),
             None => (format!("{query_text} status:error"), format!("{query_text} NOT status:error")),
@@ -183,7 +183,7 @@ impl Draft {
     }
 
     /// The fault of the spans that `all_query` selects, before they are counted.
-    pub(super) fn fault(&self, courses: &Courses, all_query: &str, since: Timestamp) -> Fault {
+    pub(crate) fn fault(&self, courses: &Courses, all_query: &str, since: Timestamp) -> Fault {
         let kind = if self.has_failures { FaultKind::Failure } else { FaultKind::Delay };
         let names: BTreeSet<&Box<str>> = self.operations.iter().map(|operation| &operation.name).collect();
         Fault {
@@ -205,14 +205,14 @@ impl Draft {
     }
 
     /// Its fault, with the sampled traces that this hits.
-    pub(super) fn found(&self, sample: &Sample, fault: Fault) -> Found {
+    pub(crate) fn found(&self, sample: &Sample, fault: Fault) -> Found {
         Found::of_spans(fault, sample, &self.operations, &|at| {
             self.is_bad(sample.class(at).is_error, sample.spans[at].nanos)
         })
     }
 
     /// Extends the episode by earlier and later bursts of its operation.
-    pub(super) fn add_recurrences(&mut self, courses: &Courses, grid: Grid) {
+    pub(crate) fn add_recurrences(&mut self, courses: &Courses, grid: Grid) {
         let Some(course) = self.operations.iter().find_map(|operation| courses.of(operation)) else { return };
         let cells = self
             .slow_nanos
@@ -223,7 +223,7 @@ impl Draft {
         self.earliest = self.earliest.min(self.episode.from);
     }
 
-    pub(super) fn begins_with(&self, other: &Draft, grid: Grid) -> bool {
+    pub(crate) fn begins_with(&self, other: &Draft, grid: Grid) -> bool {
         let is_by = |one: &Draft, other: &Draft| {
             one.earliest <= other.episode.from + 1
                 || grid.time_of(one.earliest).since(grid.time_of(other.episode.from)) <= TOGETHER
@@ -232,7 +232,7 @@ impl Draft {
     }
 
     /// Trouble that begins later in other operations, or of another kind, has another cause.
-    pub(super) fn is_same_trouble(&self, other: &Draft, grid: Grid) -> bool {
+    pub(crate) fn is_same_trouble(&self, other: &Draft, grid: Grid) -> bool {
         let is_named =
             |one: &Operation| self.operations.iter().any(|own| own.name == one.name || own.proxy != one.proxy);
         let is_part = other.has_failures == self.has_failures && other.operations.iter().all(is_named);
@@ -240,7 +240,7 @@ impl Draft {
             && (self.begins_with(other, grid) || (is_part && self.episode.meets(&other.episode)))
     }
 
-    pub(super) fn is_of_one_place(&self, other: &Draft) -> bool {
+    pub(crate) fn is_of_one_place(&self, other: &Draft) -> bool {
         let caller_of = |draft: &Draft| draft.caller.as_ref().map(|caller| caller.name.clone());
         let repeats = |draft: &Draft| draft.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Repeats);
         let (own, others) = (self.first(), other.first());
@@ -257,7 +257,7 @@ impl Draft {
             && is_related
     }
 
-    pub(super) fn absorb(&mut self, mut other: Draft) {
+    pub(crate) fn absorb(&mut self, mut other: Draft) {
         // Where a service and its proxy report the same work, only one of them is counted. The proxy knows more about
         // calls, and the service about its requests.
         let source = |draft: &Draft| (draft.first().proxy, draft.first().kind);

@@ -4,13 +4,14 @@
 //! is clearly worse than then is all the time since examined.
 
 use crate::candidates::candidates;
-use crate::described::Evidence;
+use crate::context::Inquiry;
 use crate::episodes::{is_clear, sum, whole};
+use crate::evidence::Evidence;
 use crate::faults::{examples, faults};
 use crate::incidents::Found;
 use crate::operations::{Course, Courses, Operation};
 use crate::sample::Sample;
-use crate::{FindingsSources, Inquiry};
+use crate::sources::FindingsSources;
 use executor::QueryError;
 use insights::grid::{CELLS, Grid};
 use insights::margins::{SLOWER_MARGINS, SLOWER_NANOS_MIN};
@@ -32,7 +33,7 @@ const SPANS_MIN: u64 = 20;
 const FAILED_SHARE_MIN: f64 = 0.02;
 
 /// `is_known` tells the operations whose trouble a finding explains already.
-pub(super) fn lasting(
+pub(crate) fn lasting(
     inquiry: &mut Inquiry<'_>,
     sources: FindingsSources<'_>,
     evidence: Evidence<'_>,

@@ -6,13 +6,13 @@
 
 /// The log-likelihood ratio that an episode needs over chance. There are some 7,000 stretches to choose from; chance
 /// alone reaches this about once in a thousand series.
-pub(super) const LIKELIER: f64 = 12.0;
+pub(crate) const LIKELIER: f64 = 12.0;
 /// The threshold for a stretch that another episode has already named. With only one stretch to test, less evidence is
 /// as reliable.
-pub(super) const LIKELIER_CONFIRMING: f64 = 4.0;
+pub(crate) const LIKELIER_CONFIRMING: f64 = 4.0;
 /// Fewer bad events are not an episode, whatever their share.
 /// Among otherwise flawless work, even one or two failures can have a high likelihood ratio.
-pub(super) const BAD_MIN: u64 = 3;
+pub(crate) const BAD_MIN: u64 = 3;
 /// The share of bad events within an episode is at least this many times that outside.
 /// In busy work even a slight change is statistically significant, so the likelihood ratio alone is not enough.
 const TIMES_MORE: f64 = 3.0;
@@ -33,25 +33,25 @@ const LIKELIER_APART: f64 = 14.0;
 
 /// The events in a cell, and how many of them were bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Cell {
-    pub(super) all: u64,
-    pub(super) bad: u64,
+pub(crate) struct Cell {
+    pub(crate) all: u64,
+    pub(crate) bad: u64,
 }
 
 /// A stretch of cells.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Episode {
-    pub(super) from: usize,
+pub(crate) struct Episode {
+    pub(crate) from: usize,
     /// The first cell after it.
-    pub(super) until: usize,
+    pub(crate) until: usize,
     /// Its counts.
-    pub(super) within: Cell,
+    pub(crate) within: Cell,
     /// How much likelier than chance, as a logarithm.
-    pub(super) likelier: f64,
+    pub(crate) likelier: f64,
 }
 
 impl Episode {
-    pub(super) fn meets(&self, other: &Episode) -> bool {
+    pub(crate) fn meets(&self, other: &Episode) -> bool {
         self.from < other.until && other.from < self.until
     }
 
@@ -77,7 +77,7 @@ impl Episode {
 /// The episodes that reach into the range, which begins with cell `range_from`, the earliest first. One that was
 /// already going on in the first cell is left out, because its start is unknown. `least` is the
 /// log-likelihood ratio that each needs.
-pub(super) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Episode> {
+pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Episode> {
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
     let (mut found, calm) = taken_out(cells, least);
     found.sort_by_key(|episode| episode.from);
@@ -105,7 +105,7 @@ pub(super) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
 ///
 /// This runs several times for every operation, so it does not try every stretch. It finds the one with the greatest
 /// excess over a share, and repeats that with the share that best separates this stretch from the rest.
-pub(super) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, least: f64) -> Option<Episode> {
+pub(crate) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, least: f64) -> Option<Episode> {
     known.iter().for_each(|episode| cells[episode.from..episode.until].fill(Cell::default()));
     let total = Some(sum(&cells)).filter(|total| total.bad >= RISE_BAD_MIN)?;
     // Half an event stands in for none.
@@ -130,7 +130,7 @@ pub(super) fn rise(mut cells: Vec<Cell>, known: &[Episode], range_from: usize, l
 /// The clearest stretch of the range in which at least `share_min` is bad, with the counts of the calm cells before it.
 ///
 /// This is for shares that are high already, where good events are evidence too. A stretch like several earlier ones is usual.
-pub(super) fn shift(mut cells: Vec<Cell>, range_from: usize, share_min: f64, least: f64) -> Option<(Episode, Cell)> {
+pub(crate) fn shift(mut cells: Vec<Cell>, range_from: usize, share_min: f64, least: f64) -> Option<(Episode, Cell)> {
     let begins = cells.iter().position(|cell| cell.all > 0)?;
     // Remove the clearest stretches one by one. Those that end before the range or have no baseline count as
     // precedents, and two precedents make the behaviour usual.
@@ -168,7 +168,7 @@ fn clearest_shift(cells: &[Cell], share_min: f64) -> Option<Episode> {
 }
 
 /// The binomial log-likelihood ratio of a higher share inside than outside; 0 if it is not higher.
-pub(super) fn shifted(within: Cell, without: Cell) -> f64 {
+pub(crate) fn shifted(within: Cell, without: Cell) -> f64 {
     if without.all == 0 || within.share() <= without.share() {
         return 0.0;
     }
@@ -191,13 +191,13 @@ fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
 }
 
 /// The counts outside all episodes.
-pub(super) fn calm_of(cells: &[Cell]) -> Cell {
+pub(crate) fn calm_of(cells: &[Cell]) -> Cell {
     sum(&taken_out(cells, LIKELIER).1)
 }
 
 /// Whether the spans of one value went clearly worse than others. Most of them may be bad, so the good ones are evidence
 /// too.
-pub(super) fn is_apart(own: Cell, others: Cell) -> bool {
+pub(crate) fn is_apart(own: Cell, others: Cell) -> bool {
     likelier(own, others) > 0.0 && shifted(own, others) >= LIKELIER_APART
 }
 
@@ -246,24 +246,24 @@ fn strongest(cells: &[Cell], least: f64) -> Option<Episode> {
 }
 
 /// Whether the share of bad events is too much higher during a stretch than outside it to be chance.
-pub(super) fn is_clear(during: Cell, outside: Cell) -> bool {
+pub(crate) fn is_clear(during: Cell, outside: Cell) -> bool {
     during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER
 }
 
 /// Like [`is_clear`], for work that the failed traces of a clear episode lead to. It often has fewer spans than its caller, because they
 /// are exported later or a circuit breaker is open; the higher bar would then blame the caller.
-pub(super) fn is_confirmed(during: Cell, outside: Cell) -> bool {
+pub(crate) fn is_confirmed(during: Cell, outside: Cell) -> bool {
     during.bad >= BAD_MIN && likelier(during, outside) >= LIKELIER_CONFIRMING
 }
 
 /// Like [`is_confirmed`], for work that the traces of a [`rise`] lead to.
-pub(super) fn is_higher(during: Cell, outside: Cell) -> bool {
+pub(crate) fn is_higher(during: Cell, outside: Cell) -> bool {
     during.share() > outside.share() && log_ratio(during, outside) >= LIKELIER_CONFIRMING / 2.0
 }
 
 /// Whether far more is bad during another series' episode than in calm times. Other episodes do not count as calm:
 /// several may hit the same work.
-pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, Cell) -> bool) -> bool {
+pub(crate) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, Cell) -> bool) -> bool {
     let during = episode.from..episode.until;
     let within = sum(&cells[during.clone()]);
     let is_clear_of = |mut others: Vec<Cell>| {
@@ -274,7 +274,7 @@ pub(super) fn is_clear_in(episode: Episode, cells: &[Cell], is_enough: fn(Cell, 
 }
 
 /// The [`log_ratio`] if the share inside is far higher than outside, and else 0.
-pub(super) fn likelier(within: Cell, without: Cell) -> f64 {
+pub(crate) fn likelier(within: Cell, without: Cell) -> f64 {
     // Shares are compared without dividing, because this runs for every stretch of every operation.
     let is_rare = (within.bad as f64 * without.all as f64) < TIMES_MORE * without.bad as f64 * within.all as f64;
     if is_rare || without.all == 0 || (within.all == 0 && without.bad > 0) {
@@ -291,12 +291,12 @@ fn log_ratio(within: Cell, without: Cell) -> f64 {
     part(within) + part(without)
 }
 
-pub(super) fn sum(cells: &[Cell]) -> Cell {
+pub(crate) fn sum(cells: &[Cell]) -> Cell {
     cells.iter().fold(Cell::default(), |sum, cell| sum.and(*cell))
 }
 
 impl Cell {
-    pub(super) fn and(self, other: Cell) -> Cell {
+    pub(crate) fn and(self, other: Cell) -> Cell {
         Cell { all: self.all.saturating_add(other.all), bad: self.bad.saturating_add(other.bad) }
     }
 
@@ -305,28 +305,28 @@ impl Cell {
     }
 
     /// The same events, with the good ones as the bad ones.
-    pub(super) fn inverted(self) -> Cell {
+    pub(crate) fn inverted(self) -> Cell {
         Cell { all: self.all, bad: self.all.saturating_sub(self.bad) }
     }
 
     /// The counts where every `events` events are one observation.
-    pub(super) fn divided_by(self, events: f64) -> Cell {
+    pub(crate) fn divided_by(self, events: f64) -> Cell {
         Cell { all: whole(self.all as f64 / events), bad: whole(self.bad as f64 / events) }
     }
 
     /// A share that is never 0 or 1.
-    pub(super) fn smoothed_share(self) -> f64 {
+    pub(crate) fn smoothed_share(self) -> f64 {
         (self.bad as f64 + 0.5) / (self.all as f64 + 1.0)
     }
 
-    pub(super) fn share(self) -> f64 {
+    pub(crate) fn share(self) -> f64 {
         if self.all == 0 { 0.0 } else { self.bad as f64 / self.all as f64 }
     }
 }
 
 /// The nearest whole number that is not negative.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
-pub(super) fn whole(number: f64) -> u64 {
+pub(crate) fn whole(number: f64) -> u64 {
     number.round() as u64
 }
 

@@ -5,6 +5,11 @@ use crate::shared::SharedValue;
 use basics::Timestamp;
 use insights::{Figures, NodeKind};
 use model::{ProxyRefusal, TimeRange};
+use std::time::Duration;
+
+/// Findings begin together if they are at most this far apart. Rare requests and metrics show trouble late.
+/// A shorter time splits one outage into several incidents. A longer one hides a second fault inside the first.
+const TOGETHER: Duration = Duration::from_secs(150);
 
 /// Something that fails, is slow, has stopped or is running out.
 #[derive(Debug, Clone, PartialEq)]
@@ -175,7 +180,7 @@ impl DetailKind {
     }
 
     /// A detail that has only names.
-    pub(super) fn of(self, names: impl IntoIterator<Item = Box<str>>) -> Detail {
+    pub(crate) fn of(self, names: impl IntoIterator<Item = Box<str>>) -> Detail {
         Detail { kind: self, names: names.into_iter().collect(), value: 0.0, before: 0.0, query: String::new() }
     }
 }
@@ -222,7 +227,7 @@ pub struct FaultFigures {
 
 impl Fault {
     /// A fault that affects all the spans of a query, and is not counted yet.
-    pub(super) fn new(kind: FaultKind, service: &str, all_query: String, since: Timestamp) -> Fault {
+    pub(crate) fn new(kind: FaultKind, service: &str, all_query: String, since: Timestamp) -> Fault {
         let no_time = TimeRange { start: since, end: since };
         Fault {
             id: String::new(),
@@ -253,17 +258,17 @@ impl Fault {
     }
 
     /// The service whose spans show the work.
-    pub(super) fn reporter(&self) -> &str {
+    pub(crate) fn reporter(&self) -> &str {
         self.caller.as_ref().map_or(&self.service, |caller| &caller.name)
     }
 
     /// Its detail, if that is of this kind.
-    pub(super) fn detail_of(&self, kind: DetailKind) -> Option<&Detail> {
+    pub(crate) fn detail_of(&self, kind: DetailKind) -> Option<&Detail> {
         self.detail.as_ref().filter(|detail| detail.kind == kind)
     }
 
     /// Its kind and its place, from which its id is made.
-    pub(super) fn place(&self) -> String {
+    pub(crate) fn place(&self) -> String {
         let mut parts = vec![self.kind.name().to_owned(), self.service.to_string()];
         parts.extend(self.called.as_ref().map(|called| format!("to:{}", called.name)));
         parts.extend(self.caller.as_ref().map(|caller| format!("from:{}", caller.name)));
@@ -272,18 +277,22 @@ impl Fault {
     }
 
     /// Whether it is another fault, limited to one value.
-    pub(super) fn refines(&self, other: &Fault) -> bool {
+    pub(crate) fn refines(&self, other: &Fault) -> bool {
         self.only.is_some()
             && other.only.is_none()
             && (self.kind, &self.service, &self.called, self.reporter())
                 == (other.kind, &other.service, &other.called, other.reporter())
             && self.shares_operation(other)
-            && crate::incidents::begin_together(self.since, other.since)
+            && begin_together(self.since, other.since)
     }
 
     /// Whether two faults have an operation in common. One that names none is about all.
-    pub(super) fn shares_operation(&self, other: &Fault) -> bool {
+    pub(crate) fn shares_operation(&self, other: &Fault) -> bool {
         [self, other].iter().any(|fault| fault.operations.is_empty())
             || self.operations.iter().any(|name| other.operations.contains(name))
     }
+}
+
+pub(crate) fn begin_together(one: Timestamp, other: Timestamp) -> bool {
+    one.since(other).max(other.since(one)) <= TOGETHER
 }

@@ -7,19 +7,21 @@
 //! value of an attribute: see [`super::values`].
 
 use crate::candidates::{Candidate, Trouble, has_doubled};
-use crate::described::{Evidence, described, measure_episode};
+use crate::context::Inquiry;
+use crate::described::{described, measure_episode};
 use crate::draft::{Draft, merged, with_common_ends, without_echoes};
 use crate::episodes::{
     BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
 };
+use crate::evidence::Evidence;
 use crate::fault::{Called, Caller, DetailKind, Fault, FaultKind};
 use crate::incidents::Found;
+use crate::observations::observations;
 use crate::operations::{Course, Example, Operation, rounded_up, spread};
-use crate::origin::{Origin, passed_on_by, requests_above};
+use crate::origin::{self, Origin, passed_on_by, requests_above};
 use crate::sample::Sample;
-use crate::time_spent::Usual;
+use crate::time_spent::{self, Usual};
 use crate::values::{SHARE_MAX, faults_by_value};
-use crate::{Inquiry, observations, origin, time_spent};
 use executor::QueryError;
 use insights::NodeKind;
 use model::PeerKind;
@@ -49,7 +51,7 @@ const DELAY_MIN: Duration = Duration::from_secs(10);
 const SLOW_TIMES_MORE: f64 = 1.4;
 
 /// The examples whose traces the sample lacks.
-pub(super) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
+pub(crate) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
     let lacking = candidates.iter().filter(|candidate| {
         !sample.is_complete
             && candidate.bad_spans(inquiry, sample).filter(|at| sample.spans[*at].is_whole).count() < FOLLOWED_MIN
@@ -67,7 +69,7 @@ pub(super) fn examples(inquiry: &Inquiry<'_>, sample: &Sample, candidates: &[Can
     lacking.enumerate().flat_map(of_candidate).collect()
 }
 
-pub(super) fn faults(
+pub(crate) fn faults(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     candidates: &[Candidate],

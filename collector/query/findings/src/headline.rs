@@ -4,7 +4,7 @@
 //! sample are left out.
 
 use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::incidents::Finding;
+use crate::finding::Finding;
 use model::Amount;
 
 /// Most names that a headline lists.

@@ -5,23 +5,12 @@
 //!
 //! Start at [`incidents`].
 
-use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::messages::NewPattern;
+use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
+use crate::finding::{Finding, NewPattern, Severity};
 use crate::operations::Operation;
-use crate::readings::FULL_SHARE;
 use crate::sample::{Sample, SampledSpan};
 use basics::{TextHash, Timestamp};
-use model::TimeRange;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::time::Duration;
-
-/// Findings begin together if they are at most this far apart. Rare requests and metrics show trouble late.
-/// A shorter time splits one outage into several incidents. A longer one hides a second fault inside the first.
-const TOGETHER: Duration = Duration::from_secs(150);
-/// A failure is critical when it affects at least this share of the spans. Below that it is a warning.
-const CRITICAL_SHARE: f64 = 0.05;
-/// Full CPU alone is worth a notification after this long: a process may need all of it to start.
-const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
 
 /// Findings with one cause.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,50 +35,12 @@ pub struct Incident {
     pub affects: Vec<Box<str>>,
 }
 
-/// How urgent a finding is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
-    /// It is shown, and nobody is notified.
-    Info,
-    /// Users may notice it.
-    Warning,
-    /// Work fails or is not done.
-    Critical,
-}
-
-impl Severity {
-    /// All of them. Their indexes here are stored.
-    pub const ALL: [Severity; 3] = [Severity::Info, Severity::Warning, Severity::Critical];
-
-    /// The name in API responses and labels.
-    pub fn name(self) -> &'static str {
-        match self {
-            Severity::Info => "info",
-            Severity::Warning => "warning",
-            Severity::Critical => "critical",
-        }
-    }
-}
-
-/// A finding of either kind.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Finding {
-    /// About spans or metrics.
-    Fault(Box<Fault>),
-    /// About log records.
-    Pattern(Box<NewPattern>),
-}
-
 /// A finding, with what relates it to others.
 #[derive(Debug)]
-pub(super) struct Found {
-    pub(super) finding: Finding,
+pub(crate) struct Found {
+    pub(crate) finding: Finding,
     /// The sampled traces that it hits, each with the earliest time at which it shows there.
     hits: HashMap<u64, i64, TextHash>,
-}
-
-pub(super) fn begin_together(one: Timestamp, other: Timestamp) -> bool {
-    one.since(other).max(other.since(one)) <= TOGETHER
 }
 
 impl From<Finding> for Found {
@@ -106,7 +57,7 @@ impl From<Fault> for Found {
 
 impl Found {
     /// A finding with its traces, each with a time at which it shows there.
-    pub(super) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
+    pub(crate) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> Found {
         let mut found = Found::from(finding);
         hits.for_each(|(trace, time)| {
             _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time)
@@ -115,7 +66,7 @@ impl Found {
     }
 
     /// A fault with its bad spans. A failure shows at the end of its span, and a delay as soon as the span is slow.
-    pub(super) fn of_spans(
+    pub(crate) fn of_spans(
         fault: Fault,
         sample: &Sample,
         operations: &BTreeSet<Operation>,
@@ -129,12 +80,12 @@ impl Found {
     }
 
     /// A fault that shows at the end of these requests.
-    pub(super) fn of_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> Found {
+    pub(crate) fn of_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> Found {
         Found::hitting(Finding::Fault(Box::new(fault)), requests.map(|span| (span.trace(), span.end())))
     }
 
     /// A pattern with the keys of its shapes.
-    pub(super) fn of_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> Found {
+    pub(crate) fn of_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> Found {
         let (times, service) = (pattern.counted, pattern.service.clone());
         let own = sample.lines.iter().filter(|line| {
             line.trouble.is_some_and(|shape| shapes.contains(&shape)) && times.contains(Timestamp(line.time))
@@ -147,20 +98,20 @@ impl Found {
     }
 
     /// Whether it shows in a sampled trace.
-    pub(super) fn hits_trace(&self, trace: u64) -> bool {
+    pub(crate) fn hits_trace(&self, trace: u64) -> bool {
         self.hits.contains_key(&trace)
     }
 
     /// Another finding that hits the same traces.
-    pub(super) fn with(self, finding: Finding) -> Found {
+    pub(crate) fn with(self, finding: Finding) -> Found {
         Found { finding, ..self }
     }
 
-    pub(super) fn fault(&self) -> Option<&Fault> {
+    pub(crate) fn fault(&self) -> Option<&Fault> {
         self.finding.fault()
     }
 
-    pub(super) fn pattern(&self) -> Option<&NewPattern> {
+    pub(crate) fn pattern(&self) -> Option<&NewPattern> {
         match &self.finding {
             Finding::Fault(_) => None,
             Finding::Pattern(pattern) => Some(pattern),
@@ -275,7 +226,7 @@ fn reads_queue_of(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
 /// Joins findings into incidents, the most harmful first. The findings come in the same order, the cause of each first.
 ///
 /// A finding keeps the incident that it has. Consequences that say nothing new are left out.
-pub(super) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> {
+pub(crate) fn incidents(mut found: Vec<Found>) -> Vec<(Incident, Vec<Finding>)> {
     let mut groups: Vec<Vec<Found>> = Vec::new();
     // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
     // each class, tracked findings come first, so that new findings meet the incidents that already exist.
@@ -409,122 +360,4 @@ fn incident(group: Vec<Found>) -> (Incident, Vec<Finding>) {
         affects,
     };
     (incident, findings)
-}
-
-impl Finding {
-    /// Its fault, if it is one.
-    pub fn fault(&self) -> Option<&Fault> {
-        match self {
-            Finding::Fault(fault) => Some(fault),
-            Finding::Pattern(_) => None,
-        }
-    }
-
-    /// Its id, its incident's id and its end.
-    pub(super) fn state(&mut self) -> (&mut String, &mut String, &mut Option<Timestamp>) {
-        match self {
-            Finding::Fault(fault) => (&mut fault.id, &mut fault.incident, &mut fault.until),
-            Finding::Pattern(pattern) => (&mut pattern.id, &mut pattern.incident, &mut pattern.until),
-        }
-    }
-
-    fn facts(&self) -> (&str, &str, &str, Timestamp, Option<Timestamp>) {
-        match self {
-            Finding::Fault(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
-            Finding::Pattern(one) => (&one.id, &one.incident, &one.service, one.since, one.until),
-        }
-    }
-
-    /// Names it without its times.
-    pub fn id(&self) -> &str {
-        self.facts().0
-    }
-
-    /// The id of its incident.
-    pub fn incident(&self) -> &str {
-        self.facts().1
-    }
-
-    /// The service that it blames.
-    pub fn service(&self) -> &str {
-        self.facts().2
-    }
-
-    /// When it began.
-    pub fn since(&self) -> Timestamp {
-        self.facts().3
-    }
-
-    /// When it ended; `None` while it continues.
-    pub fn until(&self) -> Option<Timestamp> {
-        self.facts().4
-    }
-
-    pub(super) fn times(&self) -> TimeRange {
-        TimeRange {
-            start: self.since(),
-            end: self.until().map_or(Timestamp::MAX, |last| Timestamp(last.0.saturating_add(1))),
-        }
-    }
-
-    /// How urgent it is by itself.
-    pub fn severity(&self) -> Severity {
-        let fault = match self {
-            Finding::Pattern(pattern) => return if pattern.is_error { Severity::Warning } else { Severity::Info },
-            Finding::Fault(fault) => fault,
-        };
-        let value = fault.detail.as_ref().map_or(0.0, |detail| detail.value);
-        match fault.kind {
-            FaultKind::Failure
-                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.figures.requests as f64 =>
-            {
-                Severity::Critical
-            }
-            FaultKind::Silence | FaultKind::Backlog | FaultKind::Down => Severity::Critical,
-            // Any deployment or feature flag changes what requests do.
-            FaultKind::Missing => Severity::Info,
-            FaultKind::Cpu if value < FULL_SHARE || fault.counted.end.since(fault.since) < CPU_LASTS => Severity::Info,
-            FaultKind::Failure
-            | FaultKind::Delay
-            | FaultKind::Refusals
-            | FaultKind::Wait
-            | FaultKind::Traffic
-            | FaultKind::Cpu
-            | FaultKind::Memory => Severity::Warning,
-        }
-    }
-
-    /// Roughly, the number of failed requests that would be as bad. A request that takes a second longer counts as one.
-    fn harm(&self) -> f64 {
-        let fault = match self {
-            Finding::Pattern(pattern) => return pattern.records as f64 * if pattern.is_error { 1.0 } else { 0.1 },
-            Finding::Fault(fault) => fault,
-        };
-        let (during, before) = (&fault.during, &fault.before);
-        let spans = during.figures.requests as f64;
-        // Only the excess over the baseline is harm: affected spans beyond the usual share, or requests that are
-        // missing from the usual rate.
-        let additional =
-            (during.affected as f64 - spans * before.affected as f64 / before.figures.requests.max(1) as f64).max(0.0);
-        let seconds = |range: TimeRange| range.end.since(range.start).as_secs_f64().max(1.0);
-        let lost = (before.figures.requests as f64 / seconds(fault.baseline) * seconds(fault.counted) - spans).max(0.0);
-        let (value, usual) = fault.detail.as_ref().map_or((0.0, 0.0), |detail| (detail.value, detail.before));
-        match fault.kind {
-            FaultKind::Failure => additional,
-            FaultKind::Delay => {
-                // The bounds keep a small delay from counting as nothing, and a long timeout from outweighing more than
-                // three failures.
-                let added = during.figures.p95_nanos.unwrap_or(0) - before.figures.p95_nanos.unwrap_or(0);
-                additional * (added as f64 / 1e9).clamp(0.01, 3.0)
-            }
-            FaultKind::Refusals => additional / 2.0,
-            FaultKind::Wait => spans / 2.0,
-            FaultKind::Missing => spans * (usual - value) / 2.0,
-            FaultKind::Silence => lost,
-            FaultKind::Traffic => lost / 10.0,
-            FaultKind::Backlog => value,
-            // A target may send no spans at all, so each minute counts as at least ten requests.
-            FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(seconds(fault.counted) / 6.0),
-        }
-    }
 }

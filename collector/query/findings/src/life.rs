@@ -6,12 +6,13 @@
 //!
 //! Start at [`Watcher::advance`].
 
-use crate::FindingsResult;
 use crate::by_environment::unmarked_id;
 use crate::fault::FaultKind;
-use crate::incidents::{Finding, Incident, Severity};
+use crate::finding::{Finding, Severity};
+use crate::incidents::Incident;
+use crate::result::FindingsResult;
 use crate::stops::SILENCE_MIN;
-use crate::tracked::TrackedIncident;
+use crate::tracked_incident::TrackedIncident;
 use basics::Timestamp;
 use model::Environment;
 use std::time::Duration;

@@ -2,9 +2,9 @@
 //!
 //! Always true: each figure is what a search with the fault's query finds in the time that the figure names.
 
-use crate::Inquiry;
-use crate::described::Evidence;
+use crate::context::Inquiry;
 use crate::episodes::Cell;
+use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultFigures, FaultKind};
 use basics::Timestamp;
 use executor::scanning::{
@@ -22,20 +22,20 @@ const FIRST_TIMES: usize = 8;
 
 /// What was measured.
 #[derive(Debug, Clone)]
-pub(super) struct Measured {
-    pub(super) before: Side,
-    pub(super) during: Side,
-    pub(super) after: Side,
+pub(crate) struct Measured {
+    pub(crate) before: Side,
+    pub(crate) during: Side,
+    pub(crate) after: Side,
     /// The times of `before` and of `during`.
-    pub(super) baseline: TimeRange,
-    pub(super) counted: TimeRange,
+    pub(crate) baseline: TimeRange,
+    pub(crate) counted: TimeRange,
     /// The end of `after`.
-    pub(super) end: Timestamp,
+    pub(crate) end: Timestamp,
 }
 
 /// The spans of one side.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Side {
+pub(crate) struct Side {
     requests: Requests,
     spans: u64,
     failed: u64,
@@ -50,7 +50,7 @@ pub(super) struct Side {
 /// Counts the work of a fault in `over`, of which `during` is its time. `None` when it could not all be counted.
 ///
 /// The baseline is shortened where summaries cannot tell the work apart, and many spans would have to be read.
-pub(super) fn measure(
+pub(crate) fn measure(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     fault: &Fault,
@@ -100,7 +100,7 @@ pub(super) fn measure(
 }
 
 /// Gives a fault its figures, for its time within the examined time. `None` when they could not be counted.
-pub(super) fn counted(
+pub(crate) fn counted(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     fault: Fault,
@@ -112,7 +112,7 @@ pub(super) fn counted(
 }
 
 /// How many records of a query began in a range, and when the first few did. `None` when they could not all be counted.
-pub(super) fn count_matches(
+pub(crate) fn count_matches(
     inquiry: &mut Inquiry<'_>,
     snapshot: &Snapshot,
     query_text: &str,
@@ -130,13 +130,13 @@ pub(super) fn count_matches(
 
 impl Fault {
     /// Its queries in the search language.
-    pub(super) fn record_queries(&mut self) -> impl Iterator<Item = &mut String> {
+    pub(crate) fn record_queries(&mut self) -> impl Iterator<Item = &mut String> {
         let detail = self.detail.as_mut().filter(|detail| detail.kind != DetailKind::Metric);
         [&mut self.query, &mut self.all_query].into_iter().chain(detail.map(|detail| &mut detail.query))
     }
 
     /// Its time within a range.
-    pub(super) fn times(&self, range: TimeRange) -> TimeRange {
+    pub(crate) fn times(&self, range: TimeRange) -> TimeRange {
         let end = self.until.map_or(range.end, |last| Timestamp(last.0.saturating_add(1))).min(range.end);
         TimeRange { start: self.since.max(range.start).min(end), end }
     }
@@ -144,34 +144,34 @@ impl Fault {
 
 impl Measured {
     /// How many were affected before and after.
-    pub(super) fn outside(&self) -> Cell {
+    pub(crate) fn outside(&self) -> Cell {
         self.before.cell().and(self.after.cell())
     }
 
     /// Counts the time after the last affected span as part of the fault, which has not ended by `end`.
-    pub(super) fn extend_to(&mut self, end: Timestamp) {
+    pub(crate) fn extend_to(&mut self, end: Timestamp) {
         self.during.absorb(&std::mem::take(&mut self.after));
         self.counted.end = end;
     }
 
     /// A fault with these figures.
-    pub(super) fn of(&self, fault: Fault) -> Fault {
+    pub(crate) fn of(&self, fault: Fault) -> Fault {
         let (during, before) = (self.during.figures(), self.before.figures());
         Fault { during, before, counted: self.counted, baseline: self.baseline, ..fault }
     }
 }
 
 impl Side {
-    pub(super) fn cell(&self) -> Cell {
+    pub(crate) fn cell(&self) -> Cell {
         Cell { all: self.spans, bad: self.affected }
     }
 
     /// The spans that are evidence of a recovery, or against it.
-    pub(super) fn unmasked(&self) -> Cell {
+    pub(crate) fn unmasked(&self) -> Cell {
         Cell { all: (self.spans - self.masked).max(self.affected), bad: self.affected }
     }
 
-    pub(super) fn figures(&self) -> FaultFigures {
+    pub(crate) fn figures(&self) -> FaultFigures {
         let figures = insights::Figures { errors: self.failed, ..self.requests.figures() };
         FaultFigures { figures, slow: self.slow, affected: self.affected }
     }

@@ -3,13 +3,15 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use crate::bursts::{Bursts, with_recurrences};
+use crate::context::Inquiry;
 use crate::episodes::{BAD_MIN, Cell, Episode, episodes, likelier, sum};
+use crate::finding::NewPattern;
 use crate::incidents::Found;
 use crate::measured::count_matches;
+use crate::observations::observations;
 use crate::releases::Course;
 use crate::sample::{Sample, shape_key};
-use crate::shared::{SAMPLE_RECORDS, SharedValue, shared};
-use crate::{Inquiry, observations};
+use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
 use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
@@ -35,41 +37,6 @@ const DURING_RECORDS: usize = 100;
 /// others of a service. Otherwise a search for something rare would read all records.
 const SEARCHED_RECORDS: u64 = 32_768;
 
-/// A pattern that is new.
-#[derive(Debug, Clone, PartialEq)]
-pub struct NewPattern {
-    /// Names it without its times.
-    pub id: String,
-    /// The id of its [`Incident`](super::Incident).
-    pub incident: String,
-    /// Its level is error or above.
-    pub is_error: bool,
-    /// The service that logs it.
-    pub service: Box<str>,
-    /// The pattern, with `<_>` for what varies in it.
-    pub pattern: Box<str>,
-    /// The pattern with the values that all of its records share, and `…` for the rest.
-    pub message: String,
-    /// Its newest record.
-    pub record: Option<Record>,
-    /// When its first record was.
-    pub since: Timestamp,
-    /// When its last one was; `None` while it continues.
-    pub until: Option<Timestamp>,
-    /// How many there were in `counted`.
-    pub records: u64,
-    /// Its time, as far as that is within the examined time.
-    pub counted: TimeRange,
-    /// How many there were in `baseline`.
-    pub before: u64,
-    /// A time before it.
-    pub baseline: TimeRange,
-    /// What they have in common, unlike others of the service.
-    pub shared: Vec<SharedValue>,
-    /// The query for its records.
-    pub query: String,
-}
-
 /// An episode of a pattern.
 struct Candidate<'a> {
     service: &'a str,
@@ -81,7 +48,7 @@ struct Candidate<'a> {
 }
 
 /// The clearest new patterns.
-pub(super) fn new_patterns(
+pub(crate) fn new_patterns(
     inquiry: &mut Inquiry<'_>,
     logs: &Snapshot,
     course: &Course,
@@ -303,7 +270,7 @@ fn sample(
 }
 
 /// The last part of a range, of at most this length.
-pub(super) fn end_of(range: TimeRange, length: Duration) -> TimeRange {
+pub(crate) fn end_of(range: TimeRange, length: Duration) -> TimeRange {
     TimeRange { start: range.start.max(range.end.saturating_sub(length)), ..range }
 }
 

@@ -1,12 +1,16 @@
 //! Finds new groups of exceptions that no other finding shows: a known type from another place, or one that is logged with an
 //! old message.
 
-use crate::described::Evidence;
+use crate::NewPattern;
+use crate::context::{Inquiry, QUIET_CASES, QUIET_MIN};
 use crate::episodes::BAD_MIN;
-use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::incidents::{Finding, Found, begin_together};
+use crate::evidence::Evidence;
+use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
+use crate::finding::Finding;
+use crate::incidents::Found;
 use crate::measured::{count_matches, counted};
-use crate::{FindingsSources, Inquiry, NewPattern, QUIET_CASES, QUIET_MIN, observations};
+use crate::observations::observations;
+use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::{of_service, one_of};
@@ -19,7 +23,7 @@ const GROUPS_MAX: usize = 5;
 /// A group must last this long. A burst may be one pause of a database.
 const LASTS_MIN: Duration = Duration::from_secs(10);
 
-pub(super) fn add(
+pub(crate) fn add(
     inquiry: &mut Inquiry<'_>,
     sources: FindingsSources<'_>,
     evidence: Evidence<'_>,

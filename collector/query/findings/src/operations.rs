@@ -2,7 +2,7 @@
 //!
 //! An operation is a service, a kind of span, a name, and for a call its callee.
 
-use crate::Inquiry;
+use crate::context::Inquiry;
 use crate::episodes::Cell;
 use basics::Reservation;
 use executor::QueryError;
@@ -29,21 +29,21 @@ const NAMES_MAX: usize = 16;
 
 /// An operation.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) struct Operation {
-    pub(super) service: Box<str>,
+pub(crate) struct Operation {
+    pub(crate) service: Box<str>,
     /// The role of the proxy that reports it.
-    pub(super) proxy: Option<ProxyRole>,
-    pub(super) kind: SpanKind,
+    pub(crate) proxy: Option<ProxyRole>,
+    pub(crate) kind: SpanKind,
     /// What a call goes to, or the queue that a consumer reads.
-    pub(super) peer: Option<Peer>,
+    pub(crate) peer: Option<Peer>,
     /// Empty for all rare names of a service that has countless ones; the work is then attributed to the service.
-    pub(super) name: Box<str>,
+    pub(crate) name: Box<str>,
     /// Another span reports the same call.
-    pub(super) is_duplicate: bool,
+    pub(crate) is_duplicate: bool,
 }
 
 impl Operation {
-    pub(super) fn of(class: &SpanClass, names: &ServiceNames) -> Operation {
+    pub(crate) fn of(class: &SpanClass, names: &ServiceNames) -> Operation {
         Operation {
             service: names.label(&class.service),
             proxy: class.proxy,
@@ -55,33 +55,33 @@ impl Operation {
     }
 
     /// Whether its spans are on their way out of the service.
-    pub(super) fn is_outgoing(&self) -> bool {
+    pub(crate) fn is_outgoing(&self) -> bool {
         self.proxy == Some(ProxyRole::Outbound) || (self.kind.is_call() && self.proxy != Some(ProxyRole::Inbound))
     }
 
     /// Whether its spans handle a request or a message.
-    pub(super) fn is_request(&self) -> bool {
+    pub(crate) fn is_request(&self) -> bool {
         self.kind.is_request() && !self.is_outgoing()
     }
 
     /// Whether two operations differ only in their names.
-    pub(super) fn is_sibling_of(&self, other: &Operation) -> bool {
+    pub(crate) fn is_sibling_of(&self, other: &Operation) -> bool {
         (&self.service, self.proxy, self.kind, &self.peer) == (&other.service, other.proxy, other.kind, &other.peer)
     }
 }
 
 /// The courses of all operations. Those that differ only in their names are neighbours.
 #[derive(Debug, Default)]
-pub(super) struct Courses {
-    pub(super) all: BTreeMap<Operation, Course>,
+pub(crate) struct Courses {
+    pub(crate) all: BTreeMap<Operation, Course>,
     /// How many spans they have.
-    pub(super) spans: u64,
+    pub(crate) spans: u64,
     _memory: Option<Reservation>,
 }
 
 /// The course of an operation.
 #[derive(Debug, Default)]
-pub(super) struct Course {
+pub(crate) struct Course {
     cells: BTreeMap<usize, Spans>,
     /// The conditions that select its peer; senders may name it in several ways.
     peer_conditions: BTreeSet<String>,
@@ -91,11 +91,11 @@ pub(super) struct Course {
 
 /// A span that shows what happened in a cell.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Example {
-    pub(super) cell: usize,
+pub(crate) struct Example {
+    pub(crate) cell: usize,
     /// Its duration.
-    pub(super) nanos: i64,
-    pub(super) trace: [u8; 16],
+    pub(crate) nanos: i64,
+    pub(crate) trace: [u8; 16],
 }
 
 /// The spans of one cell.
@@ -111,7 +111,7 @@ struct Spans {
 
 impl Courses {
     /// Counts the spans of a range in the inquiry's cells. Without any course if they could not all be counted.
-    pub(super) fn read(inquiry: &mut Inquiry<'_>, spans: &Snapshot, range: TimeRange) -> Result<Courses, QueryError> {
+    pub(crate) fn read(inquiry: &mut Inquiry<'_>, spans: &Snapshot, range: TimeRange) -> Result<Courses, QueryError> {
         let selection = Selection { snapshot: spans, filter: &Filter::All, range };
         let mut traffic = count(selection, Wanted::CoursesByPeer(inquiry.grid.width()), inquiry.guard)?;
         if !inquiry.count(traffic.scanned, traffic.cut_short, traffic.work) {
@@ -134,26 +134,26 @@ impl Courses {
     }
 
     /// The course of an operation. A rare name may have been counted without it.
-    pub(super) fn of(&self, operation: &Operation) -> Option<&Course> {
+    pub(crate) fn of(&self, operation: &Operation) -> Option<&Course> {
         self.all.get(operation).or_else(|| self.all.get(&Operation { name: "".into(), ..operation.clone() }))
     }
 
     /// The operations of a service.
-    pub(super) fn of_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Course)> {
+    pub(crate) fn of_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Course)> {
         let (name, kind) = ("".into(), SpanKind::Unspecified);
         let first = Operation { service: service.into(), proxy: None, kind, peer: None, name, is_duplicate: false };
         self.all.range(first..).take_while(move |(operation, _)| *operation.service == *service)
     }
 
     /// The operations that report the requests of a service: its own, or else those of its sidecar.
-    pub(super) fn requests_of<'a>(&'a self, service: &'a str) -> Vec<&'a Operation> {
+    pub(crate) fn requests_of<'a>(&'a self, service: &'a str) -> Vec<&'a Operation> {
         let requests = || self.of_service(service).map(|(operation, _)| operation).filter(|one| one.is_request());
         let proxy = requests().map(|operation| operation.proxy).min().flatten();
         requests().filter(|operation| operation.proxy == proxy).collect()
     }
 
     /// The query for the spans of some operations, which one service reports in one way. Empty without any.
-    pub(super) fn query_of<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>) -> String {
+    pub(crate) fn query_of<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>) -> String {
         let operations: Vec<&Operation> = operations.into_iter().collect();
         let Some(first) = operations.first() else { return String::new() };
         let names: BTreeSet<&str> = operations.iter().map(|operation| &*operation.name).collect();
@@ -195,32 +195,32 @@ fn peer_conditions(class: &SpanClass) -> Option<String> {
 
 impl Course {
     /// Whether its spans stand for different numbers of requests.
-    pub(super) fn is_sampled_unevenly(&self) -> bool {
+    pub(crate) fn is_sampled_unevenly(&self) -> bool {
         self.weights.len() > 1
     }
 
     /// The first cell that has spans.
-    pub(super) fn begins(&self) -> usize {
+    pub(crate) fn begins(&self) -> usize {
         self.cells.keys().next().copied().unwrap_or(CELLS)
     }
 
     /// The cell after the last one before `cell` that has spans: trouble that shows in `cell` may have begun there.
-    pub(super) fn quiet_from(&self, cell: usize) -> usize {
+    pub(crate) fn quiet_from(&self, cell: usize) -> usize {
         self.cells.range(..cell).next_back().map_or(cell, |(last, _)| last + 1)
     }
 
     /// The cells that have spans, each with the number of requests that these stand for and with their stored number.
-    pub(super) fn counts(&self) -> impl Iterator<Item = (usize, u64, u64)> {
+    pub(crate) fn counts(&self) -> impl Iterator<Item = (usize, u64, u64)> {
         self.cells.iter().map(|(cell, spans)| (*cell, spans.represented, spans.all.spans))
     }
 
     /// How many failed.
-    pub(super) fn failures(&self) -> Vec<Cell> {
+    pub(crate) fn failures(&self) -> Vec<Cell> {
         self.series(|spans| spans.failed)
     }
 
     /// How many were slower than `nanos`.
-    pub(super) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
+    pub(crate) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
         let first = step_of(nanos);
         self.series(|spans| spans.all.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum())
     }
@@ -238,7 +238,7 @@ impl Course {
 
     /// The usual percentiles in nanoseconds: those of the calmest quarter of the time, so that an episode does not count itself as
     /// usual. What was usual once stays so, or a lasting episode would become the norm. `None` if there is too little data.
-    pub(super) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
+    pub(crate) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
         let total: u64 = self.cells.values().map(|spans| spans.all.spans).sum();
         let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
         let (mut block, mut so_far, mut usual) = (Slot::default(), [const { Vec::new() }; N], [i64::MAX; N]);
@@ -260,19 +260,19 @@ impl Course {
     }
 
     /// The duration from which a span is slow.
-    pub(super) fn slow_nanos(&self) -> Option<i64> {
+    pub(crate) fn slow_nanos(&self) -> Option<i64> {
         self.usual([95]).map(|[usual]| slow_from(usual))
     }
 
     /// A percentile of the spans of some cells in nanoseconds, and how many spans these are. `None` without any.
-    pub(super) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
+    pub(crate) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
         let mut all = Slot::default();
         self.cells.range(cells).for_each(|(_, spans)| all.absorb(&spans.all));
         (all.spans > 0).then(|| (percentile(&all, percent), all.spans))
     }
 
     /// Spans that took `slow_nanos` or more, or else failed ones, spread over some cells.
-    pub(super) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
+    pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, most: usize) -> Vec<Example> {
         let of_cell = |(cell, spans): (&usize, &Spans)| {
             let (nanos, trace) = match slow_nanos {
                 Some(slow) => spans.all.example.filter(|(nanos, _)| step_of(*nanos) >= step_of(slow))?,
@@ -300,7 +300,7 @@ impl Spans {
 }
 
 /// The duration from which a span is slow, given the usual 95th percentile.
-pub(super) fn slow_from(usual: i64) -> i64 {
+pub(crate) fn slow_from(usual: i64) -> i64 {
     let usual = nanos_of_step(step_of(usual));
     rounded_up(usual.saturating_mul(TIMES_SLOWER).max(usual.saturating_add(SLOWER_NANOS)))
 }
@@ -320,13 +320,13 @@ fn percentile(spans: &Slot, percent: u64) -> i64 {
 }
 
 /// At most `most` items, evenly spaced, from the middle of each space.
-pub(super) fn spread<T>(all: Vec<T>, most: usize) -> Vec<T> {
+pub(crate) fn spread<T>(all: Vec<T>, most: usize) -> Vec<T> {
     let step = all.len().div_ceil(most).max(1);
     all.into_iter().skip(step / 2).step_by(step).collect()
 }
 
 /// Rounds up to two significant digits, as a person would write it.
-pub(super) fn rounded_up(nanos: i64) -> i64 {
+pub(crate) fn rounded_up(nanos: i64) -> i64 {
     let figures = nanos.checked_ilog10().unwrap_or(0).saturating_sub(1);
     let step = 10i64.pow(figures);
     nanos.saturating_add(step - 1) / step * step

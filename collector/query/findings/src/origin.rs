@@ -15,15 +15,15 @@ const DEPTH_MAX: usize = 128;
 
 /// The span at which trouble is reported.
 #[derive(Debug, PartialEq)]
-pub(super) struct Origin {
-    pub(super) span: usize,
+pub(crate) struct Origin {
+    pub(crate) span: usize,
     /// For a call, the service that is to blame for it.
-    pub(super) callee: Option<Box<str>>,
-    pub(super) detail: Option<Detail>,
+    pub(crate) callee: Option<Box<str>>,
+    pub(crate) detail: Option<Detail>,
 }
 
 impl Origin {
-    pub(super) fn at(span: usize) -> Origin {
+    pub(crate) fn at(span: usize) -> Origin {
         Origin { span, callee: None, detail: None }
     }
 }
@@ -31,7 +31,7 @@ impl Origin {
 /// Follows a failure down from a span to where it began.
 ///
 /// `is_unusual` tells whether work failed more than at other times: work that always fails is not a cause.
-pub(super) fn of_failure(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
+pub(crate) fn of_failure(sample: &Sample, from: usize, is_unusual: &dyn Fn(&Operation) -> bool) -> usize {
     // Descend to the deepest unusual failure. Then step back up from a driver's step, a duplicate span or a proxy's
     // attempt to the span that stands for the whole call.
     let deeper = |at: &usize| failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)));
@@ -60,7 +60,7 @@ fn failed_below(sample: &Sample, at: usize) -> Vec<usize> {
 }
 
 /// Whether a span failed after a call of its own had failed.
-pub(super) fn fails_in_call(sample: &Sample, at: usize) -> bool {
+pub(crate) fn fails_in_call(sample: &Sample, at: usize) -> bool {
     let below = std::iter::successors(Some(at), |above| failed_below(sample, *above).first().copied());
     below.take(16).any(|span| sample.operation(span).is_outgoing())
 }
@@ -71,7 +71,7 @@ fn is_layer(sample: &Sample, span: usize, of: usize) -> bool {
 }
 
 /// The call that a driver's step, such as opening a socket, belongs to. Any other span stands for itself.
-pub(super) fn call_of_step(sample: &Sample, at: usize) -> usize {
+pub(crate) fn call_of_step(sample: &Sample, at: usize) -> usize {
     sample
         .parent(at)
         .filter(|above| is_layer(sample, at, *above) && sample.operation(*above).is_outgoing())
@@ -79,7 +79,7 @@ pub(super) fn call_of_step(sample: &Sample, at: usize) -> usize {
 }
 
 /// The span that counts for a call: the outer one, if this one is a duplicate within it.
-pub(super) fn counted(sample: &Sample, span: usize) -> usize {
+pub(crate) fn counted(sample: &Sample, span: usize) -> usize {
     let outer = |at: &usize| {
         sample.parent(*at).filter(|above| sample.operation(*at).is_duplicate && sample.operation(*above).is_outgoing())
     };
@@ -87,7 +87,7 @@ pub(super) fn counted(sample: &Sample, span: usize) -> usize {
 }
 
 /// The proxy's span for the whole request, if this is one of its attempts.
-pub(super) fn request_of_attempt(sample: &Sample, at: usize) -> Option<usize> {
+pub(crate) fn request_of_attempt(sample: &Sample, at: usize) -> Option<usize> {
     let (own, parent) = (sample.operation(at), sample.parent(at)?);
     let above = sample.operation(parent);
     (own.proxy.is_some() && own.kind.is_call() && (own.proxy, &own.service) == (above.proxy, &above.service))
@@ -95,19 +95,19 @@ pub(super) fn request_of_attempt(sample: &Sample, at: usize) -> Option<usize> {
 }
 
 /// Whether a failed call got no answer: it failed on its way, or took too long.
-pub(super) fn is_unanswered(sample: &Sample, at: usize) -> bool {
+pub(crate) fn is_unanswered(sample: &Sample, at: usize) -> bool {
     let operation = sample.operation(at);
     let is_call = operation.is_outgoing() || (operation.proxy.is_some() && operation.peer.is_some());
     is_call && !sample.spans[at].status.is_some_and(|status| status.is_client_error()) && sample.answers(at).is_empty()
 }
 
 /// Whether a gateway or a service mesh refused a call itself, or had no host to serve it.
-pub(super) fn is_refused(sample: &Sample, at: usize) -> bool {
+pub(crate) fn is_refused(sample: &Sample, at: usize) -> bool {
     refusal(sample, at).is_some() || sample.spans[at].status.is_some_and(|status| status.code == UNAVAILABLE)
 }
 
 /// Why a proxy refused a call. Also returns the callee's service if it was the callee's proxy.
-pub(super) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
+pub(crate) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
     let of = |span: usize| sample.class(span).facts.refusal;
     let of_sidecar = |child: usize| of(child).filter(|_| sample.operation(child).proxy == Some(ProxyRole::Outbound));
     let of_callee = |answer: usize| Some((of(answer)?, Some(&*sample.operation(answer).service)));
@@ -116,14 +116,14 @@ pub(super) fn refusal(sample: &Sample, at: usize) -> Option<(ProxyRefusal, Optio
 }
 
 /// The nearest and the outermost request that failed or waited because of a span.
-pub(super) fn requests_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
+pub(crate) fn requests_above(sample: &Sample, from: usize, trouble: Trouble) -> Vec<usize> {
     let mut requests =
         hit_above(sample, from, trouble).into_iter().filter(|above| sample.class(*above).kind.is_request());
     [requests.next(), requests.next_back()].into_iter().flatten().collect()
 }
 
 /// The other services above a span that failed too, or waited; the nearest first.
-pub(super) fn passed_on_by(sample: &Sample, from: usize, trouble: Trouble) -> Vec<Box<str>> {
+pub(crate) fn passed_on_by(sample: &Sample, from: usize, trouble: Trouble) -> Vec<Box<str>> {
     let mut services: Vec<Box<str>> = Vec::new();
     for above in hit_above(sample, from, trouble) {
         let service = &sample.operation(above).service;

@@ -2,13 +2,14 @@
 //!
 //! The sample says which outcomes there are. Their requests are then counted exactly.
 
-use crate::Inquiry;
 use crate::bursts::Bursts;
 use crate::candidates::Trouble;
-use crate::described::{Evidence, measure_within};
+use crate::context::Inquiry;
+use crate::described::measure_within;
 use crate::episodes::{BAD_MIN, Cell, Episode, LIKELIER, shift, shifted, sum};
-use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::incidents::{Found, begin_together};
+use crate::evidence::Evidence;
+use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
+use crate::incidents::Found;
 use crate::operations::Operation;
 use crate::origin::{fails_in_call, passed_on_by};
 use crate::sample::{Sample, StatusCode};
@@ -42,7 +43,7 @@ struct Candidate<'a> {
 }
 
 /// Adds faults for new outcomes. One about an exception replaces those about all failures that would mix it with others.
-pub(super) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
+pub(crate) fn add(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
     let sample = evidence.sample;
     let mut candidates = candidates(inquiry, sample);
     candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));

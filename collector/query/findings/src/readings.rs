@@ -2,11 +2,13 @@
 //!
 //! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
 
-use crate::described::Evidence;
+use crate::context::Inquiry;
+use crate::evidence::Evidence;
 use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
+use crate::finding::FULL_SHARE;
 use crate::incidents::Found;
 use crate::measured::counted;
-use crate::{FindingsSources, Inquiry};
+use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::NodeKind;
@@ -65,8 +67,6 @@ const INSTANCE: [&str; 6] = ["job", "instance", "namespace", "pod", "container",
 /// CPU is a finding from this share of the limit, and this many times the usual share. Throttling begins well below the limit.
 const CPU_SHARE_MIN: f64 = 0.5;
 const CPU_TIMES_MORE: f64 = 3.0;
-/// CPU and memory are a finding from this share, if they have grown by this factor.
-pub(super) const FULL_SHARE: f64 = 0.9;
 /// Without the growth, a cache that always fills its limit would be reported.
 const FULL_TIMES_MORE: f64 = 1.25;
 /// A backlog has at least this many messages more than usual, and lasts this long.
@@ -83,7 +83,7 @@ const STEP_MS_MIN: i64 = 15_000;
 const FOUND_MAX: usize = 30;
 
 /// The values of one instance or queue over the examined time.
-pub(super) struct Reading {
+pub(crate) struct Reading {
     kind: FaultKind,
     service: Box<str>,
     /// The instance or the queue.
@@ -95,7 +95,7 @@ pub(super) struct Reading {
 
 /// The readings of a tenant.
 #[derive(Default)]
-pub(super) struct Readings(Vec<Reading>);
+pub(crate) struct Readings(Vec<Reading>);
 
 /// A series that a query with `$` has found.
 struct Series {
@@ -111,7 +111,7 @@ struct Reader<'a> {
 
 impl Readings {
     /// Without the readings of a query that fails.
-    pub(super) fn read(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>) -> Result<Readings, QueryError> {
+    pub(crate) fn read(inquiry: &mut Inquiry<'_>, sources: FindingsSources<'_>) -> Result<Readings, QueryError> {
         let Some(metrics) = sources.metrics else { return Ok(Readings::default()) };
         let reader = Reader { inquiry, metrics };
         let mut all = Vec::new();
@@ -163,7 +163,7 @@ impl Readings {
     }
 
     /// One fault for each kind and service, or queue: that of its worst instance.
-    pub(super) fn faults(&self, inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
+    pub(crate) fn faults(&self, inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
         // A new instance has no past. It is compared with the oldest one of its service.
         let mut oldest: HashMap<(&str, &str), &Reading> = HashMap::new();
         for reading in
@@ -235,7 +235,7 @@ impl Readings {
 
     /// Brings a fault's value up to date, and tells whether all values of its service have been good from `from` on. `None` if
     /// there are none.
-    pub(super) fn is_good(&self, fault: &mut Fault, from: Timestamp) -> Option<bool> {
+    pub(crate) fn is_good(&self, fault: &mut Fault, from: Timestamp) -> Option<bool> {
         let (kind, queue) = (fault.kind, fault.called.as_ref().map(|queue| &queue.name));
         let own = self.0.iter().filter(|one| {
             one.kind == kind && one.service == fault.service && queue.is_none_or(|name| *name == one.subject)

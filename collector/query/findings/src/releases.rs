@@ -1,7 +1,7 @@
 //! Deployments: a `service.version` that comes after another one of the same service. Also notes which services there
 //! are, and when anything was logged at all.
 
-use crate::Inquiry;
+use crate::context::Inquiry;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
@@ -32,26 +32,26 @@ type First = BTreeMap<(Box<str>, Box<str>), i64>;
 
 /// What the time looked like as a whole.
 #[derive(Debug)]
-pub(super) struct Course {
+pub(crate) struct Course {
     /// All releases in the examined time, the earliest first. The first version of a service is not one: it may have
     /// been there long before.
-    pub(super) releases: Vec<Release>,
-    pub(super) logged: Logged,
+    pub(crate) releases: Vec<Release>,
+    pub(crate) logged: Logged,
     /// The cells that have a log record or a span of any sender.
-    pub(super) heard: [bool; CELLS],
+    pub(crate) heard: [bool; CELLS],
 }
 
 /// The log records of all senders.
 #[derive(Debug)]
-pub(super) struct Logged {
+pub(crate) struct Logged {
     /// The cells that have any. In the others, no trouble could have been logged.
-    pub(super) cells: [bool; CELLS],
+    pub(crate) cells: [bool; CELLS],
     /// How many there are.
-    pub(super) records: u64,
+    pub(crate) records: u64,
 }
 
 /// Also sets the names of the inquiry's services.
-pub(super) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapshot) -> Result<Course, QueryError> {
+pub(crate) fn course(inquiry: &mut Inquiry<'_>, logs: &Snapshot, spans: &Snapshot) -> Result<Course, QueryError> {
     let mut senders = FirstTimes::new();
     let scanned = inquiry.scanned;
     let logged = Logged { cells: add_senders(inquiry, logs, &mut senders)?, records: inquiry.scanned - scanned };

@@ -13,12 +13,13 @@ mod lines;
 mod spans;
 mod tree;
 
-pub(super) use lines::{SampledLine, shape_key};
-pub(super) use spans::{SampledSpan, StatusCode};
+pub(crate) use lines::{SampledLine, shape_key};
+pub(crate) use spans::{SampledSpan, StatusCode};
 
+use crate::context::Inquiry;
 use crate::episodes::whole;
 use crate::operations::{Courses, Example, Operation, spread};
-use crate::{FindingsSources, Inquiry};
+use crate::sources::FindingsSources;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::QueryError;
 use executor::scanning::{of_id, scan_all};
@@ -52,20 +53,20 @@ const NONE: u32 = u32::MAX;
 
 /// Spans and log lines. A span is named by its index in `spans`.
 #[derive(Debug, Default)]
-pub(super) struct Sample {
-    pub(super) spans: Vec<SampledSpan>,
-    pub(super) lines: Vec<SampledLine>,
+pub(crate) struct Sample {
+    pub(crate) spans: Vec<SampledSpan>,
+    pub(crate) lines: Vec<SampledLine>,
     /// The text of one line for each [`SampledLine::statement`].
-    pub(super) statements: HashMap<u64, Box<str>, TextHash>,
+    pub(crate) statements: HashMap<u64, Box<str>, TextHash>,
     /// Exceptions, each as the field that names it and its type.
-    pub(super) exceptions: Vec<(&'static str, Box<str>)>,
+    pub(crate) exceptions: Vec<(&'static str, Box<str>)>,
     /// The times that were read completely, ascending.
-    pub(super) slices: Vec<TimeRange>,
+    pub(crate) slices: Vec<TimeRange>,
     /// All of the examined time was read.
-    pub(super) is_complete: bool,
+    pub(crate) is_complete: bool,
     /// Requests that ended later may lack spans or lines.
-    pub(super) settled: i64,
-    pub(super) operations: Vec<Operation>,
+    pub(crate) settled: i64,
+    pub(crate) operations: Vec<Operation>,
     numbers: HashMap<Operation, usize>,
     /// The spans of each operation, the earliest first.
     by_operation: Vec<Vec<usize>>,
@@ -79,7 +80,7 @@ pub(super) struct Sample {
 
 impl Sample {
     /// Reads the slices, with further ones in the cells `wanted`. The sample is empty if they could not all be read.
-    pub(super) fn read(
+    pub(crate) fn read(
         inquiry: &mut Inquiry<'_>,
         sources: FindingsSources<'_>,
         courses: &Courses,
@@ -117,7 +118,7 @@ impl Sample {
     ///
     /// Each is looked for only around its own time: the filters of ids err now and then, so that a search for many ids in
     /// all the time would read a share of all spans.
-    pub(super) fn add_examples(
+    pub(crate) fn add_examples(
         &mut self,
         inquiry: &mut Inquiry<'_>,
         spans: &Snapshot,
@@ -207,22 +208,22 @@ impl Sample {
     }
 
     /// The class of a span.
-    pub(super) fn class(&self, at: usize) -> &SpanClass {
+    pub(crate) fn class(&self, at: usize) -> &SpanClass {
         &self.classes[self.spans[at].class]
     }
 
     /// The index of a span's operation in `operations`.
-    pub(super) fn number(&self, at: usize) -> usize {
+    pub(crate) fn number(&self, at: usize) -> usize {
         self.of_class[self.spans[at].class as usize]
     }
 
     /// The operation of a span.
-    pub(super) fn operation(&self, at: usize) -> &Operation {
+    pub(crate) fn operation(&self, at: usize) -> &Operation {
         &self.operations[self.number(at)]
     }
 
     /// The spans of an operation that began in a range, the earliest first.
-    pub(super) fn spans_of(&self, operation: &Operation, range: TimeRange) -> &[usize] {
+    pub(crate) fn spans_of(&self, operation: &Operation, range: TimeRange) -> &[usize] {
         let all = self.numbers.get(operation).map_or(&[][..], |number| &self.by_operation[*number]);
         let [from, until] =
             [range.start, range.end].map(|time| all.partition_point(|at| self.spans[*at].start < time.0));
@@ -230,12 +231,12 @@ impl Sample {
     }
 
     /// The span with a key.
-    pub(super) fn span_with(&self, key: u64) -> Option<usize> {
+    pub(crate) fn span_with(&self, key: u64) -> Option<usize> {
         self.by_key.get(&key).map(|at| *at as usize)
     }
 
     /// The first cell in which something may have begun that the sample first shows in `cell`.
-    pub(super) fn unseen_from(&self, inquiry: &Inquiry<'_>, cell: usize) -> usize {
+    pub(crate) fn unseen_from(&self, inquiry: &Inquiry<'_>, cell: usize) -> usize {
         let before = self.slices.iter().rev().find(|slice| slice.end <= inquiry.grid.time_of(cell));
         before.and_then(|slice| inquiry.grid.cell_of(slice.end.0)).filter(|_| !self.is_complete).unwrap_or(cell)
     }

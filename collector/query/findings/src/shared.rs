@@ -16,7 +16,7 @@ pub struct SharedValue {
 }
 
 /// Records that are looked at on each side: the newest ones.
-pub(super) const SAMPLE_RECORDS: usize = 300;
+pub(crate) const SAMPLE_RECORDS: usize = 300;
 /// Longer values, such as stack traces, say nothing at a glance.
 const VALUE_BYTES_MAX: usize = 120;
 /// The shares, in hundredths: of those that have the value, and of the others that have another one.
@@ -27,7 +27,7 @@ const SHARED_MAX: usize = 5;
 
 /// The attributes for which nearly all of `those` share one value while many of the others have a different one. Values
 /// that occur in `headline` are left out.
-pub(super) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec<SharedValue> {
+pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec<SharedValue> {
     let Some(example) = those.first() else { return Vec::new() };
     let stream = &example.stream;
     let attributes = example.attributes.iter().chain(&stream.scope).chain(&stream.resource);
@@ -56,7 +56,7 @@ pub(super) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
 }
 
 /// A value as it is shown and queried; `None` if it is unfit for that.
-pub(super) fn text_of(value: &Value) -> Option<Box<str>> {
+pub(crate) fn text_of(value: &Value) -> Option<Box<str>> {
     match value {
         Value::Str(text) if (1..=VALUE_BYTES_MAX).contains(&text.len()) => Some(text.clone()),
         Value::Int(number) => Some(number.to_string().into()),

@@ -2,9 +2,9 @@
 //!
 //! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation.
 
-use crate::Inquiry;
-use crate::described::Evidence;
+use crate::context::Inquiry;
 use crate::episodes::{Cell, Episode, shift, sum};
+use crate::evidence::Evidence;
 use crate::fault::{Detail, DetailKind, Fault, FaultKind};
 use crate::incidents::Found;
 use crate::measured::counted;
@@ -56,7 +56,7 @@ struct Missing {
     lacking: Vec<usize>,
 }
 
-pub(super) fn missing(
+pub(crate) fn missing(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     releases: &[Release],

@@ -3,13 +3,15 @@
 //! Work that traced services send is compared with what these send: a service that is no longer called has not stopped. Other work
 //! is compared with the time in which any sender was heard, so an outage of the collector stops nothing.
 
-use crate::described::{Evidence, sample};
+use crate::context::Inquiry;
+use crate::described::sample;
 use crate::episodes::Episode;
+use crate::evidence::Evidence;
 use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
 use crate::incidents::Found;
 use crate::measured::{count_matches, counted};
 use crate::operations::{Operation, spread};
-use crate::{Inquiry, origin};
+use crate::origin;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
@@ -19,7 +21,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 /// The shortest silence. Exporters and agents may hold spans back for half of that.
-pub(super) const SILENCE_MIN: Duration = Duration::from_secs(60);
+pub(crate) const SILENCE_MIN: Duration = Duration::from_secs(60);
 /// The shortest drop in traffic.
 const DROP_MIN: Duration = Duration::from_secs(90);
 /// Work must have been steady for this long before.
@@ -51,7 +53,7 @@ struct Work<'a> {
 }
 
 /// `heard` has the cells in which anything was received.
-pub(super) fn stops(
+pub(crate) fn stops(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     heard: &[bool; CELLS],
@@ -292,7 +294,7 @@ fn silent(
 }
 
 /// Counts what was sent to a silent service meanwhile.
-pub(super) fn count_sent(
+pub(crate) fn count_sent(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     fault: &mut Fault,

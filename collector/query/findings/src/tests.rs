@@ -13,9 +13,14 @@ mod summaries;
 mod tenants;
 
 use super::*;
-use model::{Record, RecordPosition, Severity, SpanKind, Value};
+use basics::Timestamp;
+use executor::{SearchRequest, search};
+use model::{Record, RecordPosition, Severity, Signal, SpanKind, TimeRange, Value};
 use query_testkit::{NOW, TENANT, guard_of, new_logs, unlimited_guard};
-use record_store::{NewRecords, RecordStore};
+use record_store::{NewRecords, RecordStore, Snapshot};
+use request::FindingsRequest;
+use result::FindingsResult;
+use sources::FindingsSources;
 use std::sync::Arc;
 use std::time::Duration;
 use testkit::spans::{failed, of_kind, span, span_batch_of, with};

@@ -22,7 +22,7 @@ const REPEATS_MIN: usize = 5;
 const REPEATS_TIMES: usize = 3;
 
 /// What is usual before an episode.
-pub(super) struct Usual<'a> {
+pub(crate) struct Usual<'a> {
     sample: &'a Sample,
     courses: &'a Courses,
     /// When the episode began, and its first cell.
@@ -43,7 +43,7 @@ enum Place<'a> {
 }
 
 impl<'a> Usual<'a> {
-    pub(super) fn before(sample: &'a Sample, courses: &'a Courses, since: Timestamp, from_cell: usize) -> Usual<'a> {
+    pub(crate) fn before(sample: &'a Sample, courses: &'a Courses, since: Timestamp, from_cell: usize) -> Usual<'a> {
         Usual { sample, courses, since, from_cell, own_nanos: RefCell::default() }
     }
 
@@ -55,7 +55,7 @@ impl<'a> Usual<'a> {
     }
 
     /// The median duration of an operation; `None` if it is new.
-    pub(super) fn nanos(&self, operation: &Operation) -> Option<i64> {
+    pub(crate) fn nanos(&self, operation: &Operation) -> Option<i64> {
         let course = self.courses.of(operation)?;
         let (before, _) = course.percentile(0..self.from_cell, 50)?;
         Some(course.usual([50]).map_or(before, |[usual]| usual.min(before)))
@@ -73,7 +73,7 @@ impl<'a> Usual<'a> {
 }
 
 /// The origin of a slow span's delay. `None` if it only did work that always takes that long.
-pub(super) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
+pub(crate) fn origin(usual: &Usual<'_>, slow: usize) -> Option<Origin> {
     let sample = usual.sample;
     let additional = sample.spans[slow].nanos - usual.nanos(sample.operation(slow)).unwrap_or(0);
     let enough = additional as f64 * EXPLAINED_MIN;

@@ -6,18 +6,19 @@
 //!
 //! Start at [`merge`]. [`super::life`] decides what is tracked.
 
-mod stored;
-
-use crate::described::{Evidence, sample};
+use crate::context::{Inquiry, QUIET_CASES};
+use crate::described::sample;
 use crate::episodes::{Cell, LIKELIER_CONFIRMING, is_confirmed};
-use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::incidents::{Finding, Found, Severity, begin_together};
+use crate::evidence::Evidence;
+use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
+use crate::finding::{Finding, NewPattern};
+use crate::incidents::Found;
 use crate::measured::{count_matches, measure};
-use crate::messages::{NewPattern, end_of};
+use crate::messages::end_of;
 use crate::readings::Readings;
+use crate::sources::FindingsSources;
 use crate::stops::count_sent;
 use crate::waits::median_wait;
-use crate::{FindingsSources, Inquiry, QUIET_CASES};
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::of_service;
@@ -37,29 +38,6 @@ const PAUSE_MINUTES: u32 = 10;
 /// It is above the 40% at which a drop in traffic begins, so traffic near that threshold does not flap.
 const BACK_PART: f64 = 0.6;
 
-/// An incident that has been open, with its findings as they were last seen.
-#[derive(Debug, Clone, PartialEq)]
-pub struct TrackedIncident {
-    /// See [`Incident::id`](super::Incident::id).
-    pub id: String,
-    /// The suspect when it was opened.
-    pub service: Box<str>,
-    /// Set when environments were examined apart.
-    pub environment: Option<model::Environment>,
-    /// The highest severity that it has had since.
-    pub severity: Severity,
-    /// When it was last opened.
-    pub opened: Timestamp,
-    /// When it was closed; `None` while it is open.
-    pub closed: Option<Timestamp>,
-    /// A person closed it, so its findings are the new normal.
-    pub is_dismissed: bool,
-    /// How often it has come back soon after it was closed.
-    pub recurrences: u8,
-    /// At least one; the cause first.
-    pub findings: Vec<Finding>,
-}
-
 /// How the work of a finding goes at the end of the range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Health {
@@ -71,14 +49,14 @@ enum Health {
 
 /// What findings are checked with.
 #[derive(Clone, Copy)]
-pub(super) struct Checks<'a> {
-    pub(super) sources: FindingsSources<'a>,
-    pub(super) evidence: Evidence<'a>,
-    pub(super) readings: &'a Readings,
+pub(crate) struct Checks<'a> {
+    pub(crate) sources: FindingsSources<'a>,
+    pub(crate) evidence: Evidence<'a>,
+    pub(crate) readings: &'a Readings,
 }
 
 /// Adds the tracked findings of the range to those that were detected. One that is both keeps its tracked state.
-pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
+pub(crate) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut Vec<Found>) -> Result<(), QueryError> {
     let range = inquiry.request.range;
     // What an open incident has already must not reopen a closed one.
     let (open, closed): (Vec<_>, Vec<_>) = checks.sources.tracked.iter().partition(|one| one.closed.is_none());
@@ -160,7 +138,7 @@ pub(super) fn merge(inquiry: &mut Inquiry<'_>, checks: Checks<'_>, found: &mut V
 
 impl Finding {
     /// Whether two findings are about the same trouble, apart from their times.
-    pub(super) fn is_same_as(&self, other: &Finding) -> bool {
+    pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
         match (self, other) {
             (Finding::Fault(own), Finding::Fault(other)) => {
                 let exceptions = own.detail_of(DetailKind::Exception).zip(other.detail_of(DetailKind::Exception));

@@ -7,10 +7,11 @@
 //! A new value of a resource, such as the version of a canary, has no past. It took over work from others, so the past
 //! of that work counts.
 
-use crate::Inquiry;
-use crate::described::{Evidence, described, measure_episode, sample};
+use crate::context::Inquiry;
+use crate::described::{described, measure_episode, sample};
 use crate::draft::Draft;
 use crate::episodes::{Cell, Episode, is_apart};
+use crate::evidence::Evidence;
 use crate::fault::{Fault, Only};
 use crate::incidents::Found;
 use crate::measured::measure;
@@ -23,7 +24,7 @@ use std::time::Duration;
 
 /// The largest share of the work, in per cent, that a value may have. A larger one is a fault of the work itself.
 /// Such a value can still be named among what the bad spans have in common (decision 0030).
-pub(super) const SHARE_MAX: u64 = 30;
+pub(crate) const SHARE_MAX: u64 = 30;
 /// The share of a value's spans that must be bad, in per cent.
 /// A value whose spans are nearly all good does not describe the fault, however clear the difference is.
 const BAD_SHARE_MIN: u64 = 10;
@@ -55,7 +56,7 @@ struct Suspect<'a> {
 }
 
 /// The faults of single values in the work of a draft, or else in the requests that waited for it.
-pub(super) fn faults_by_value(
+pub(crate) fn faults_by_value(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,

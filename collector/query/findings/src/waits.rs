@@ -2,9 +2,9 @@
 //!
 //! That compares two clocks, so only a wait of a second more counts.
 
-use crate::Inquiry;
-use crate::described::Evidence;
+use crate::context::Inquiry;
 use crate::episodes::{Cell, shift};
+use crate::evidence::Evidence;
 use crate::fault::{Called, Detail, DetailKind, Fault, FaultKind};
 use crate::incidents::Found;
 use crate::measured::counted;
@@ -23,7 +23,7 @@ const LONGER_NANOS: i64 = 1_000_000_000;
 /// The share of messages that must wait long.
 const SHARE_MIN: f64 = 0.5;
 
-pub(super) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
+pub(crate) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> Result<Vec<Found>, QueryError> {
     let (sample, mut found) = (evidence.sample, Vec::new());
     let mut by_queue: BTreeMap<(&str, &Option<Peer>), Vec<&Operation>> = BTreeMap::new();
     for operation in sample.operations.iter().filter(|operation| operation.kind == SpanKind::Consumer) {
@@ -69,7 +69,7 @@ pub(super) fn long_waits(inquiry: &mut Inquiry<'_>, evidence: Evidence<'_>) -> R
 }
 
 /// The median wait of a service's sampled messages in a range, in nanoseconds; `None` with fewer than three.
-pub(super) fn median_wait(sample: &Sample, fault: &Fault, range: TimeRange) -> Option<i64> {
+pub(crate) fn median_wait(sample: &Sample, fault: &Fault, range: TimeRange) -> Option<i64> {
     let is_its = |one: &&Operation| {
         one.kind == SpanKind::Consumer && one.service == fault.service && fault.operations.contains(&one.name)
     };

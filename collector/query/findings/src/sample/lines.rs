@@ -2,7 +2,7 @@
 
 use super::Sample;
 use super::spans::Attributes;
-use crate::Inquiry;
+use crate::context::Inquiry;
 use basics::TextHash;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};

@@ -2,9 +2,11 @@
 
 use super::scene::*;
 use super::*;
+use crate::sources::Watch;
+use basics::Timestamp;
 use insights::{Environments, ServicesRequest, operations, service_graph, services};
-use model::{ENVIRONMENT_KEYS, Environment};
-use record_store::PartSettings;
+use model::{ENVIRONMENT_KEYS, Environment, Filter, Present, Signal, TimeRange};
+use record_store::{PartSettings, Snapshot};
 use testkit::faulty_disk::FaultyDisk;
 
 fn of(environment: &str, record: Record) -> Record {

@@ -3,7 +3,7 @@
 use super::scene::*;
 use super::*;
 use insights::{ExceptionGroup, ExceptionsRequest, exceptions};
-use model::AddedAttribute;
+use model::{AddedAttribute, TimeRange};
 
 fn traceback(function: &str, line: i64) -> String {
     format!(

@@ -1,7 +1,8 @@
 //! Findings in a fleet with every mix of SDKs and proxies.
 
 mod suite_proofs {
-    use crate::{FindingsRequest, findings};
+    use crate::findings;
+    use crate::request::FindingsRequest;
     use basics::Timestamp;
     use model::{Signal, TimeRange};
     use query_testkit::fleet::{Fleet, SECOND, START, in_memory, in_parts};
@@ -16,8 +17,12 @@ mod suite_proofs {
         // Two hours before this end hold the data in cells of a minute.
         let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
         let run_query = |spans: &Snapshot| {
-            findings(crate::FindingsSources::of(&logs, spans), &FindingsRequest { range, limit: 5 }, &unlimited_guard())
-                .unwrap()
+            findings(
+                crate::sources::FindingsSources::of(&logs, spans),
+                &FindingsRequest { range, limit: 5 },
+                &unlimited_guard(),
+            )
+            .unwrap()
         };
         let read = run_query(&in_memory(&fleet.spans));
         let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };

@@ -2,6 +2,7 @@
 
 use super::scene::*;
 use super::*;
+use crate::sources::Watch;
 
 /// What a look has changed: the minute, and whether an incident opened or closed.
 type Event = (i64, &'static str);

@@ -2,8 +2,11 @@
 
 use super::scene::*;
 use super::*;
+use basics::Timestamp;
 use codecs::otlp::records::{RecordLimits, decode};
 use insights::{ServicesRequest, journey, service_graph};
+use model::{Filter, Signal, TimeRange};
+use record_store::Snapshot;
 use serde_json::Value as Json;
 
 /// A request every six seconds for an hour. The last 100 have the fault.

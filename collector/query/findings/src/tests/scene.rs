@@ -1,9 +1,15 @@
 //! Traces, log lines and metrics that a test describes second by second.
 
 use super::*;
-use basics::MemoryBudget;
+use crate::sources::Watch;
+use basics::{MemoryBudget, Timestamp};
+use executor::{SearchRequest, search};
 use metric_store::{MetricStore, MetricStoreSettings};
-use model::LabelSet;
+use model::{LabelSet, Present, TimeRange};
+use record_store::Snapshot;
+use request::FindingsRequest;
+use result::FindingsResult;
+use sources::FindingsSources;
 use testkit::faulty_disk::FaultyDisk;
 
 pub(super) const SECOND: i64 = 1_000 * MILLISECOND;

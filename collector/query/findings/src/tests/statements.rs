@@ -3,6 +3,7 @@
 use super::scene::*;
 use super::*;
 use insights::{Statement, StatementsRequest, statements};
+use model::TimeRange;
 
 fn run(id: u8, start: i64, took: i64, text: &str) -> Record {
     with(with(query("shop", id, (start, took)), "db.namespace", "shop"), "db.statement", text)

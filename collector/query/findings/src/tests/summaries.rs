@@ -1,6 +1,7 @@
 //! Results from the summaries of parts equal those from reading the same records in memory.
 
-use crate::{FindingsRequest, findings};
+use crate::findings;
+use crate::request::FindingsRequest;
 use basics::{Disk, Timestamp};
 use engine::MergeOutcome;
 use executor::{CutShort, PatternsRequest, PatternsResult, QueryGuard, patterns};
@@ -134,10 +135,14 @@ fn shown(result: &PatternsResult) -> String {
     exact(&(&result.patterns, &result.bucket_starts, result.has_more, result.matched, result.cut_short))
 }
 
-fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::FindingsResult {
+fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::result::FindingsResult {
     let spans = RecordStore::new(Signal::Spans).snapshot(TENANT);
-    findings(crate::FindingsSources::of(logs, &spans), &FindingsRequest { range, limit: 3 }, &unlimited_guard())
-        .unwrap()
+    findings(
+        crate::sources::FindingsSources::of(logs, &spans),
+        &FindingsRequest { range, limit: 3 },
+        &unlimited_guard(),
+    )
+    .unwrap()
 }
 
 fn index_files(disk: &FaultyDisk) -> Vec<PathBuf> {

@@ -1,6 +1,13 @@
 //! A busy service with tenants and pods, in which single values go wrong, or nothing does.
 
 use super::*;
+use basics::Timestamp;
+use executor::{SearchRequest, search};
+use model::{Present, Signal, TimeRange};
+use record_store::Snapshot;
+use request::FindingsRequest;
+use sources::FindingsSources;
+use std::time::Duration;
 use testkit::faulty_disk::Chance;
 
 const SECOND: i64 = 1_000 * MILLISECOND;

@@ -1,8 +1,8 @@
 //! The bytes of a tracked incident. docs/formats/tracked-incidents.md draws them.
 
-use super::TrackedIncident;
 use crate::fault::{Called, Caller, Detail, DetailKind, Fault, FaultFigures, FaultKind, Only};
-use crate::incidents::{Finding, Severity};
+use crate::finding::{Finding, Severity};
+use crate::tracked_incident::TrackedIncident;
 use crate::{NewPattern, Release, SharedValue};
 use basics::Timestamp;
 use engine::{TableReader, TableWriter};

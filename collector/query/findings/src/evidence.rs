@@ -1,0 +1,16 @@
+//! What the detectors know about the spans of the examined time.
+
+use crate::operations::Courses;
+use crate::sample::Sample;
+use record_store::Snapshot;
+use std::time::Duration;
+
+/// What is known about the spans of the examined time.
+#[derive(Clone, Copy)]
+pub(crate) struct Evidence<'a> {
+    pub(crate) spans: &'a Snapshot,
+    pub(crate) courses: &'a Courses,
+    pub(crate) sample: &'a Sample,
+    /// The time that a search for records covers.
+    pub(crate) searched: Duration,
+}
