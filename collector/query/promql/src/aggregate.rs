@@ -12,7 +12,7 @@ mod simple;
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::{Borrowed, Meter, Size};
+use crate::meter::{Borrowed, Meter, Size};
 use crate::plan::{Aggregate, AggregateOperator, LabelChoice, Node};
 use crate::rows::{Grid, Numbers, Row, chosen, size_of_labels};
 use model::LabelSet;

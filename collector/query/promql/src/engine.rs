@@ -1,9 +1,8 @@
 //! Evaluates queries.
 
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Size;
 use crate::evaluate::{Evaluator, Outcome};
 use crate::limits::{DURATION_MS_MAX, STEPS_MAX, TIME_MS_MAX};
+use crate::meter::Size;
 use crate::output::{Point, QueryOutput, Series, Value};
 use crate::parse::Extent;
 use crate::plan::{Kind, Node, Range, ValueKind};
@@ -163,7 +162,7 @@ impl Evaluator<'_> {
 
     /// The stored samples: the result to `x[5m]`.
     fn raw_samples(&self, range: &Range, grid: Grid) -> Result<Vec<Series>, PromqlError> {
-        let frame = Frame::new(self, range.selector.moment, range.range_ms, grid);
+        let frame = self.frame(range.selector.moment, range.range_ms, grid);
         let extended = Extended::of(range.selector.edges, frame, self.engine.settings.lookback_ms);
         let frame = extended.map_or(frame, Extended::reach);
         let times = (frame.first_ms(), frame.last_ms());

@@ -11,22 +11,20 @@ pub(crate) mod bucketless;
 pub(crate) mod calls;
 pub(crate) mod change;
 pub(crate) mod flow;
-pub(crate) mod frame;
 pub(crate) mod matching;
-pub(crate) mod meter;
-pub(crate) mod operators;
 pub(crate) mod select;
 pub(crate) mod sets;
 pub(crate) mod slices;
 pub(crate) mod target_info;
+mod times;
 pub(crate) mod unique;
 
+use crate::meter::Meter;
 use crate::notes::Notes;
 use crate::plan::{Kind, Node, ValueKind};
 use crate::rows::{Grid, Numbers, Row, is_gap};
 use crate::{Engine, PromqlError};
 use bucketless::Bucketless;
-use meter::Meter;
 use select::SharedSelectors;
 
 pub(crate) struct Evaluator<'a> {
@@ -74,7 +72,7 @@ impl<'a> Evaluator<'a> {
             Kind::Binary(binary) => {
                 let left = self.numbers(&binary.left, grid)?;
                 let right = self.numbers(&binary.right, grid)?;
-                Ok(left.combine(right, |left, right| operators::of_scalars(binary.operator, left, right)))
+                Ok(left.combine(right, |left, right| crate::operators::of_scalars(binary.operator, left, right)))
             }
             Kind::Call(function, arguments) => calls::numbers(self, *function, arguments, grid),
             Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) | Kind::Subquery(_) | Kind::Aggregate(_) => {

@@ -26,14 +26,18 @@ mod evaluate;
 mod functions;
 mod ranges;
 
+mod dates;
+mod frame;
 #[doc(hidden)]
 pub mod fuzz;
 mod histograms;
 mod limits;
+mod meter;
 mod moments;
 pub mod notation;
 mod notes;
 mod number;
+mod operators;
 mod quantile;
 mod rows;
 mod sum;

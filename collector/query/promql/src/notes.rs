@@ -3,9 +3,10 @@
 pub(crate) mod remarks;
 
 use crate::Location;
-use crate::functions::dates::{DatePart, part};
+use crate::dates::part;
 use crate::limits::NOTES_MAX;
 use crate::number;
+use crate::plan::function::DatePart;
 use parking_lot::Mutex;
 
 /// Gathered from all threads that work on a query.

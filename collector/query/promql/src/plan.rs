@@ -3,8 +3,9 @@
 //! Parentheses are gone from it, and each node knows where its text begins, since warnings and infos name that place.
 
 mod fixed;
+pub(crate) mod function;
 
-use crate::functions::Function;
+use function::Function;
 use model::LabelMatcher;
 use std::slice;
 use std::sync::Arc;

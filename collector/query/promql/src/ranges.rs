@@ -21,56 +21,14 @@ mod totals;
 mod trends;
 
 use crate::PromqlError;
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Meter;
+use crate::frame::Frame;
+use crate::meter::Meter;
 use crate::notes::remarks::Remarks;
+use crate::plan::function::OverRange;
 use crate::rows::{Grid, Numbers, Stretch, Values};
 use std::ops::Range;
 
 pub(crate) use edges::Extended;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OverRange {
-    Rate,
-    Increase,
-    Delta,
-    Irate,
-    Idelta,
-    Resets,
-    Changes,
-    Deriv,
-    PredictLinear,
-    DoubleExponentialSmoothing,
-    Avg,
-    Sum,
-    Min,
-    Max,
-    Count,
-    Quantile,
-    Mad,
-    Stddev,
-    Stdvar,
-    First,
-    Last,
-    Present,
-    TimeOfFirst,
-    TimeOfLast,
-    TimeOfMin,
-    TimeOfMax,
-}
-
-impl OverRange {
-    /// The memory that it may keep for each sample while its range moves, in samples.
-    pub(crate) fn summary_size(self) -> usize {
-        use OverRange::{Avg, Mad, Max, Min, Quantile, Stddev, Stdvar, Sum, TimeOfMax, TimeOfMin};
-        match self {
-            Avg | Stddev | Stdvar => 4,
-            Sum | Mad | TimeOfMin | TimeOfMax => 2,
-            Min | Max | Quantile => 1,
-            _ => 0,
-        }
-    }
-}
 
 /// Refuses numbers that a function cannot work with.
 pub(crate) fn check(function: OverRange, numbers: &[Numbers], grid: Grid) -> Result<(), PromqlError> {

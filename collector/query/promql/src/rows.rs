@@ -2,7 +2,7 @@
 
 mod values;
 
-use crate::evaluate::meter::Size;
+use crate::meter::Size;
 use crate::plan::LabelChoice;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE, Sample, SampleValue, Samples, is_stale};
 use std::sync::Arc;

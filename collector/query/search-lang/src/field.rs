@@ -6,9 +6,9 @@
 //!
 //! `body.` before a name or a quoted text makes a path into the body: `body.user.id`, `body."my key"`.
 
+use crate::aggregation;
 use crate::error::SearchLangError;
 use crate::limits::PIPE_ITEMS_MAX;
-use crate::pipes::stats;
 use crate::scanner::{Operator, Scanner, quote};
 use model::limits::BODY_PATH_NAMES_MAX;
 use model::{BodyPath, Field, RecordField, Signal};
@@ -36,7 +36,7 @@ pub(crate) enum Link {
 /// allowed, `count()` is a name as well.
 pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Option<FoundField>, SearchLangError> {
     let start = scanner.at();
-    let column = if has_columns { stats::take_column(scanner)? } else { None };
+    let column = if has_columns { aggregation::take_column(scanner)? } else { None };
     let name = match column {
         Some(column) => Some(Name::Quoted(column.column_name())),
         None => name(scanner)?,

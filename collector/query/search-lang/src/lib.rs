@@ -13,6 +13,7 @@
 //!
 //! Start at [`parse`] and [`parse_pipeline`].
 
+mod aggregation;
 mod error;
 mod field;
 #[doc(hidden)]
@@ -22,6 +23,7 @@ mod ip;
 pub mod limits;
 mod list;
 mod nearest;
+mod pipe_words;
 mod pipes;
 mod range;
 mod regex;

@@ -16,12 +16,12 @@ mod patterns;
 mod sort;
 pub(crate) mod stats;
 mod top;
-mod words;
 
 use crate::error::SearchLangError;
 use crate::grammar::{HasPipes, Parser};
 use crate::limits::PIPES_MAX;
 use crate::nearest::nearest;
+use crate::pipe_words;
 use crate::scanner::Scanner;
 use model::{Filter, Pipe, Present};
 
@@ -62,7 +62,7 @@ const KEYWORDS: &[&str] = &["where", "stats", "top", "patterns", "fields", "sort
 pub(crate) fn length_of_beginning(scanner: &Scanner<'_>) -> Option<usize> {
     let behind = scanner.rest().strip_prefix('|')?;
     let name = behind.trim_start();
-    let keyword = KEYWORDS.iter().find(|keyword| words::begins_with_keyword(name, keyword))?;
+    let keyword = KEYWORDS.iter().find(|keyword| pipe_words::begins_with_keyword(name, keyword))?;
     Some(1 + (behind.len() - name.len()) + keyword.len())
 }
 
@@ -72,7 +72,7 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
     parser.scanner.advance(1);
     parser.scanner.skip_white_space();
     let start = parser.scanner.at();
-    let keyword = words::word(&mut parser.scanner);
+    let keyword = pipe_words::word(&mut parser.scanner);
     let pipe = match keyword {
         "where" => where_pipe(parser)?,
         "stats" => stats::stats(&mut parser.scanner, parser.present.zone)?,
@@ -103,14 +103,14 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
         parser.end()?;
     }
     let message = format!("unexpected text after the {keyword} pipe; separate pipes with |");
-    Err(SearchLangError::new(words::span_of_next(&parser.scanner), message))
+    Err(SearchLangError::new(pipe_words::span_of_next(&parser.scanner), message))
 }
 
 /// `| where <filter>`
 fn where_pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
     parser.scanner.skip_white_space();
     if parser.scanner.is_at_end() || parser.is_at_pipe() {
-        return Err(words::missing(&parser.scanner, "expected a filter, as in | where count>5"));
+        return Err(pipe_words::missing(&parser.scanner, "expected a filter, as in | where count>5"));
     }
     parser.has_columns = true;
     let filter = parser.filter();

@@ -1,7 +1,7 @@
 //! The section `collector.sign_in` of the configuration.
 
 use crate::limits::{CLAIM_BYTES_MAX, PROVIDER_DEADLINE};
-use crate::routes::CALLBACK_PATH;
+use crate::paths::CALLBACK_PATH;
 use basics::error_chain;
 use http::Uri;
 use schemars::JsonSchema;

@@ -16,6 +16,7 @@ mod cookie;
 mod holder;
 mod id_token;
 mod limits;
+mod paths;
 mod provider;
 mod rights;
 mod routes;
@@ -24,6 +25,7 @@ mod store;
 mod turns;
 
 pub use config::{OidcConfig, RoleConfig, SignInConfig};
+pub use paths::SESSION_PATH;
 pub use provider::{ProviderError, ProviderReport, probe};
-pub use routes::{SESSION_PATH, operations};
+pub use routes::operations;
 pub use sessions::SignIn;

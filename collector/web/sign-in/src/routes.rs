@@ -14,6 +14,7 @@ pub use schema::operations;
 use crate::cookie::{BrowserKey, Cookie, is_from_own_page};
 use crate::holder::{Holder, Renewal};
 use crate::limits::{COOKIE_EXTRA_TIME, COOKIE_TEXT_BYTES_MAX, FAILURE_TIME, LOGIN_TIME, REQUEST_BYTES_MAX};
+use crate::paths::{CALLBACK_PATH, LOGIN_PATH, SESSION_PATH};
 use crate::provider::{Provider, ProviderError, oauth_error};
 use crate::rights::Rights;
 use crate::sessions::SignIn;
@@ -33,10 +34,6 @@ use service::telemetry::AUDIT_TARGET;
 use service::{Body, Caller, Refusal, ResponseBody, full};
 use std::net::IpAddr;
 
-/// The path of the session, and the start of the others.
-pub const SESSION_PATH: &str = "/api/v1/session";
-const LOGIN_PATH: &str = "/api/v1/session/oidc";
-pub(crate) const CALLBACK_PATH: &str = "/api/v1/session/callback";
 const PAGE: &str = "/ui/";
 
 type HttpResponse = Response<ResponseBody>;

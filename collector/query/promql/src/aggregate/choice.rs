@@ -3,7 +3,7 @@
 use super::{counts, grouped, parameter, whole};
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::Size;
+use crate::meter::Size;
 use crate::number;
 use crate::plan::Aggregate;
 use crate::rows::{GAP, Grid, Row, is_gap};

@@ -3,10 +3,10 @@
 use super::parameter;
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::Size;
 use crate::functions::labels::check_value;
 use crate::histograms;
 use crate::limits::LABEL_BYTES_MAX;
+use crate::meter::Size;
 use crate::number;
 use crate::plan::{Aggregate, Kind, LabelChoice};
 use crate::rows::{GAP, Grid, Row, chosen, is_gap, size_of_labels, with_label};

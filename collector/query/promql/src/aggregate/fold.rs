@@ -3,9 +3,9 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
-use crate::evaluate::meter::{Meter, Size, Tally};
 use crate::evaluate::select::Piece;
 use crate::histograms::total::Total;
+use crate::meter::{Meter, Size, Tally};
 use crate::notes::remarks::{Operation, Remark};
 use crate::plan::Aggregate;
 use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, size_of_labels};

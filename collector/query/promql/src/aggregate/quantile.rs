@@ -3,7 +3,7 @@
 use super::{grouped, parameter};
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::Size;
+use crate::meter::Size;
 use crate::notes::remarks::Remark;
 use crate::number;
 use crate::plan::Aggregate;

@@ -2,9 +2,9 @@
 
 use crate::PromqlError;
 use crate::evaluate::change::{Change, each_with};
-use crate::evaluate::meter::Size;
-use crate::evaluate::operators::{calculate, holds, of_any, work_of};
 use crate::evaluate::{Evaluator, matching, sets};
+use crate::meter::Size;
+use crate::operators::{calculate, holds, of_any, work_of};
 use crate::plan::{Binary, BinaryOperator, ValueKind};
 use crate::rows::{Element, GAP, Grid, Numbers, Row, Values, is_gap};
 use model::SampleValue;

@@ -5,12 +5,10 @@
 //! resets under `histogram_count` where they do not without it.
 
 use crate::PromqlError;
-use crate::evaluate::meter::Tally;
-use crate::functions::Function;
-use crate::functions::statistics::Statistic;
 use crate::histograms::{is_reset, work};
+use crate::meter::Tally;
+use crate::plan::function::{Function, OverRange, Statistic};
 use crate::plan::{AggregateOperator, BinaryOperator, Kind, Node, Selector};
-use crate::ranges::OverRange;
 use crate::rows::{Histograms, Stretch};
 use model::{BucketLayout, NativeHistogram, ResetHint};
 use std::sync::Arc;

@@ -1,13 +1,13 @@
 //! Functions that need more than one series at a time, or none at all.
 
-use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
-use crate::evaluate::meter::Size;
-use crate::functions::{Function, absence, buckets, dates, info, labels, order};
+use crate::functions::{absence, buckets, info, labels, order};
+use crate::meter::Size;
 use crate::plan::Node;
-use crate::ranges::OverRange;
+use crate::plan::function::{Function, OverRange};
 use crate::rows::{Grid, Numbers, Row, is_gap, size_of_labels};
+use crate::{PromqlError, dates};
 use model::LabelSet;
 
 /// The values of a function that gives no labels.

@@ -3,22 +3,23 @@
 //! `abs(rate(x[5m]) * 8)` needs no series of `x` but the one that it is at. A flow is that chain: where series come from, and what happens to
 //! each. An aggregation takes the rows in as they come, so a sum over thousands of series holds one of them for each thread.
 
-use crate::PromqlError;
 use crate::aggregate::warn_of_shares;
 use crate::engine::samples_of;
 use crate::evaluate::Evaluator;
 use crate::evaluate::binary;
 use crate::evaluate::bucketless::stripped;
 use crate::evaluate::change::{Change, each, each_step, with_histograms};
-use crate::evaluate::frame::{Frame, Window};
-use crate::evaluate::meter::{Meter, Size};
 use crate::evaluate::select::Piece;
 use crate::evaluate::slices::Slices;
-use crate::functions::{Function, dates, math, statistics};
+use crate::frame::{Frame, Window};
+use crate::functions::{math, statistics};
 use crate::histograms::{resampled, times};
+use crate::meter::{Meter, Size};
+use crate::plan::function::{Function, OverRange};
 use crate::plan::{Edges, Kind, Node, Selector, ValueKind};
-use crate::ranges::{self, Extended, OverRange, seconds};
+use crate::ranges::{self, Extended, seconds};
 use crate::rows::{Element, GAP, Grid, Numbers, Row, Stretch, Values, is_gap, size_of_labels, without_name};
+use crate::{PromqlError, dates};
 use model::{LabelSet, LabelTest, NAME_LABEL, NativeHistogram, SampleValue, is_stale};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -161,7 +162,7 @@ impl<'e> Flow<'e> {
 
     /// `x smoothed`: the value between the samples around each step. `None` for other selectors.
     fn smoothed(evaluator: &'e Evaluator<'_>, selector: &'e Selector, place: usize, grid: Grid) -> Option<Flow<'e>> {
-        let frame = Frame::new(evaluator, selector.moment, 0, grid);
+        let frame = evaluator.frame(selector.moment, 0, grid);
         let extended = Extended::of(selector.edges, frame, evaluator.engine.settings.lookback_ms);
         let extended = extended.filter(|_| selector.edges == Edges::Smoothed)?;
         let sampler: Sampler<'e> = Box::new(move |labels, samples| {
@@ -175,7 +176,7 @@ impl<'e> Flow<'e> {
 
     /// The newest sample before each step.
     pub(crate) fn newest(evaluator: &'e Evaluator<'_>, selector: &'e Selector, grid: Grid, wanted: Newest) -> Flow<'e> {
-        let frame = Frame::new(evaluator, selector.moment, evaluator.engine.settings.lookback_ms, grid);
+        let frame = evaluator.frame(selector.moment, evaluator.engine.settings.lookback_ms, grid);
         let sampler: Sampler<'e> =
             Box::new(move |_, samples| newest_samples(samples, &frame, wanted, &evaluator.meter));
         Flow { loses_name: wanted != Newest::Value, ..Flow::from(Source::Series { selector, frame, sampler }, grid) }
@@ -214,7 +215,7 @@ impl<'e> Flow<'e> {
         };
         match &argument.kind {
             Kind::Range(range) => {
-                let frame = Frame::new(evaluator, range.selector.moment, range.range_ms, grid);
+                let frame = evaluator.frame(range.selector.moment, range.range_ms, grid);
                 let extended = Extended::of(range.selector.edges, frame, evaluator.engine.settings.lookback_ms);
                 let sampler: Sampler<'e> = Box::new(move |labels, samples| evaluate(labels, samples, &frame, extended));
                 let frame = extended.map_or(frame, Extended::reach);
@@ -225,7 +226,7 @@ impl<'e> Flow<'e> {
                 let Some(inner_grid) = evaluator.subquery_grid(subquery, grid)? else {
                     return Ok(Flow::from(Source::Nothing, grid));
                 };
-                let frame = Frame::new(evaluator, subquery.moment, subquery.range_ms, grid);
+                let frame = evaluator.frame(subquery.moment, subquery.range_ms, grid);
                 let mut flow = Flow::of(evaluator, &subquery.inner, inner_grid)?;
                 if flow.may_clash(evaluator) {
                     // Series that take turns must be merged into one before anything reads a range of it.

@@ -6,10 +6,10 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::{Borrowed, Meter, Size};
-use crate::evaluate::operators::{of_any, of_floats, work_of};
 use crate::evaluate::target_info::{self, Candidate, is_target_info};
+use crate::meter::{Borrowed, Meter, Size};
 use crate::notes::remarks::Remarks;
+use crate::operators::{of_any, of_floats, work_of};
 use crate::plan::{Binary, BinaryOperator, Many, Matching};
 use crate::rows::{Element, GAP, Grid, Row, Values, chosen, is_gap, keep, size_of_labels, with_labels, without_name};
 use model::{LabelSet, SampleValue};

@@ -2,7 +2,7 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::{Borrowed, Meter, Size};
+use crate::meter::{Borrowed, Meter, Size};
 use crate::plan::LabelChoice;
 use crate::rows::{GAP, Grid, Row, chosen, is_gap, size_of_labels};
 use model::LabelSet;

@@ -7,9 +7,9 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::{Size, signed};
+use crate::frame::Frame;
 use crate::limits::{RANGES_PER_SLICE_MIN, SLICE_BYTES};
+use crate::meter::{Size, signed};
 use crate::rows::{GAP, Stretch, Values, size_of_histograms};
 use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection};
 use std::sync::atomic::{AtomicBool, AtomicIsize, Ordering};

@@ -6,7 +6,7 @@
 //! docs/decisions/0057 has the reasons. Start at [`best_matches`].
 
 use crate::PromqlError;
-use crate::evaluate::meter::Meter;
+use crate::meter::Meter;
 use crate::rows::{Row, is_gap};
 use model::{LabelSet, NAME_LABEL};
 

@@ -2,7 +2,7 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::Size;
+use crate::meter::Size;
 use crate::rows::{Row, is_gap, size_of_labels};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;

@@ -3,9 +3,9 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::Flow;
-use crate::evaluate::meter::Size;
 use crate::evaluate::select::Piece;
 use crate::limits::PIECES_MAX;
+use crate::meter::Size;
 use crate::plan::{Kind, Node};
 use crate::rows::{GAP, Grid, Row, is_gap};
 use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL};

@@ -3,9 +3,9 @@
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::flow::{Flow, Newest};
-use crate::evaluate::meter::Size;
 use crate::evaluate::target_info::{self, Candidate, TARGET_INFO, is_target_info};
 use crate::limits::PATTERN_BYTES_MAX;
+use crate::meter::Size;
 use crate::parse::compile_pattern;
 use crate::plan::{Kind, Moment, Node, Selector};
 use crate::rows::{GAP, Grid, Row, is_gap, keep, size_of_labels, with_labels};

@@ -2,8 +2,8 @@
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
-use crate::evaluate::meter::Size;
 use crate::limits::{CAPTURE_BYTES_MAX, LABEL_BYTES_MAX};
+use crate::meter::Size;
 use crate::parse::compile_pattern;
 use crate::plan::{Kind, Node};
 use crate::rows::{Grid, Row, size_of_labels, with_label};

@@ -1,38 +1,8 @@
 //! Functions that change each value by itself.
 
 use crate::evaluate::change::{Change, each, each_with};
+use crate::plan::function::Math;
 use crate::rows::{GAP, Numbers};
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Math {
-    Abs,
-    Acos,
-    Acosh,
-    Asin,
-    Asinh,
-    Atan,
-    Atanh,
-    Ceil,
-    Clamp,
-    ClampMax,
-    ClampMin,
-    Cos,
-    Cosh,
-    Deg,
-    Exp,
-    Floor,
-    Ln,
-    Log10,
-    Log2,
-    Rad,
-    Round,
-    Sgn,
-    Sin,
-    Sinh,
-    Sqrt,
-    Tan,
-    Tanh,
-}
 
 /// The function, with the scalar arguments after its vector.
 pub(crate) fn change(math: Math, mut numbers: Vec<Numbers>) -> Change<'static> {

@@ -3,16 +3,8 @@
 use crate::evaluate::Evaluator;
 use crate::evaluate::change::{Change, each, with_histograms};
 use crate::histograms::shares::variance;
+use crate::plan::function::Statistic;
 use crate::rows::{Element, GAP};
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Statistic {
-    Count,
-    Sum,
-    Avg,
-    Stddev,
-    Stdvar,
-}
 
 pub(crate) fn change<'e>(evaluator: &'e Evaluator<'_>, statistic: Statistic) -> Change<'e> {
     with_histograms(evaluator, each(|_| GAP), move |histogram, _| {

@@ -5,7 +5,7 @@
 
 use super::{bounds_of, joined_hint, work};
 use crate::PromqlError;
-use crate::evaluate::meter::Tally;
+use crate::meter::Tally;
 use crate::notes::remarks::{Operation, Remark, Remarks};
 use crate::sum::{FineSum, Sum};
 use model::{BoundsMatch, Bucket, BucketLayout, NativeHistogram, ResetHint, coarser_index};

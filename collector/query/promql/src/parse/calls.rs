@@ -3,10 +3,8 @@
 use super::Parser;
 use super::tokens::{Kind as TokenKind, Token};
 use crate::PromqlError;
-use crate::functions::math::Math;
-use crate::functions::{self, Function};
-use crate::plan::{Aggregate, AggregateOperator, Edges, Kind, LabelChoice, Node, ValueKind};
-use crate::ranges::OverRange;
+use crate::plan::function::{Function, Math, OverRange};
+use crate::plan::{Aggregate, AggregateOperator, Edges, Kind, LabelChoice, Node, ValueKind, function};
 use ValueKind::{Range, Scalar, Text, Vector};
 
 const AGGREGATIONS: [(&str, AggregateOperator); 14] = [
@@ -166,7 +164,7 @@ fn kind_name(kind: ValueKind) -> &'static str {
 
 /// Names the nearest function that exists, if it is near.
 fn suggestion(name: &str) -> String {
-    let nearest = functions::names()
+    let nearest = function::names()
         .chain(AGGREGATIONS.iter().map(|(known, _)| *known))
         .filter(|known| known.len().abs_diff(name.len()) <= 2)
         .map(|known| (strsim::osa_distance(name, known), !known.starts_with(name), known))

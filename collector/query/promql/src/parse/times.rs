@@ -5,9 +5,9 @@
 use super::tokens::Kind as TokenKind;
 use super::{Parser, literals};
 use crate::PromqlError;
-use crate::evaluate::operators::of_scalars;
-use crate::functions::Function;
 use crate::limits::{DURATION_MS_MAX, TIME_MS_MAX};
+use crate::operators::of_scalars;
+use crate::plan::function::Function;
 use crate::plan::{Arithmetic, At, BinaryOperator, Edges, Kind, Moment, Node, Range, Subquery, ValueKind};
 
 /// What `step()` and `range()` mean in durations. Both are 0 in an instant query.

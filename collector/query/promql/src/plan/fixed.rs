@@ -1,7 +1,7 @@
 //! Finds the parts of a query that have one value for all steps, since `@` pins all that they select.
 
+use super::function::Function;
 use super::{Kind, Node};
-use crate::functions::Function;
 
 impl Node {
     /// Marks this node and those inside of it. Numbers and texts fit a fixed part, but make none by themselves.

@@ -2,7 +2,7 @@
 
 use super::size;
 use super::sliding::{Sliding, Summary};
-use crate::evaluate::frame::Frame;
+use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 use crate::sum::Sum;
 

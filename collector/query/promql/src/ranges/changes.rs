@@ -1,11 +1,12 @@
 //! `changes` and `resets`. Each test here compares the sample at a place with the one before it.
 
+use super::size;
 use super::starts::is_restart;
-use super::{OverRange, size};
 use crate::PromqlError;
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Meter;
+use crate::frame::Frame;
 use crate::histograms::{self, is_same, work};
+use crate::meter::Meter;
+use crate::plan::function::OverRange;
 use crate::rows::{GAP, Stretch};
 
 /// NaN after NaN is not a change.

@@ -1,7 +1,7 @@
 //! Functions that look at how many samples there are, or at one of them.
 
 use super::size;
-use crate::evaluate::frame::{Frame, Window};
+use crate::frame::{Frame, Window};
 use crate::rows::{GAP, Stretch};
 
 /// `count_over_time`.

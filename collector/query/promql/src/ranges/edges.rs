@@ -6,13 +6,14 @@
 //!
 //! Every result is a weighted sum of differences between samples, so floats and histograms share all but [`sum`].
 
-use super::{OverRange, changes, seconds, size, within};
+use super::{changes, seconds, size, within};
 use crate::PromqlError;
-use crate::evaluate::frame::{Frame, Window};
-use crate::evaluate::meter::{Meter, Size, Tally};
+use crate::frame::{Frame, Window};
 use crate::histograms::{add, subtract, times, work};
+use crate::meter::{Meter, Size, Tally};
 use crate::notes::remarks::{Remark, Remarks};
 use crate::plan::Edges;
+use crate::plan::function::OverRange;
 use crate::rows::{Element, GAP, Stretch, Values, is_gap};
 use model::{NativeHistogram, ResetHint, Sample, SampleValue, Samples};
 use std::ops::Range;

@@ -2,7 +2,7 @@
 
 use super::seconds;
 use super::sliding::{Sliding, Summary};
-use crate::evaluate::frame::Frame;
+use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 
 /// The largest or smallest value, and its position if that is needed.

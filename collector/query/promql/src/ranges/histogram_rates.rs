@@ -7,13 +7,14 @@
 use super::rates::Reach;
 use super::starts::interval_of_delta;
 use super::totals::SlidingTotals;
-use super::{OverRange, changes, seconds, within};
+use super::{changes, seconds, within};
 use crate::PromqlError;
-use crate::evaluate::frame::Window;
-use crate::evaluate::meter::{Meter, Tally};
+use crate::frame::Window;
 use crate::histograms::total::Total;
 use crate::histograms::{add, divided, subtract, times, work};
+use crate::meter::{Meter, Tally};
 use crate::notes::remarks::{Operation, Remark, Remarks};
+use crate::plan::function::OverRange;
 use crate::rows::Stretch;
 use model::{NativeHistogram, ResetHint};
 

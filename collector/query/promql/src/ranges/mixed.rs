@@ -5,12 +5,13 @@
 
 use super::histogram_rates::{Increases, between_last_two, histogram_at};
 use super::totals::SlidingTotals;
-use super::{OverRange, changes, of_floats, within};
+use super::{changes, of_floats, within};
 use crate::PromqlError;
-use crate::evaluate::frame::{Frame, Window};
-use crate::evaluate::meter::{Meter, Size};
+use crate::frame::{Frame, Window};
 use crate::histograms::work;
+use crate::meter::{Meter, Size};
 use crate::notes::remarks::{Operation, Remark, Remarks};
+use crate::plan::function::OverRange;
 use crate::rows::{Element, GAP, Numbers, Stretch, Values};
 
 /// The memory of the lists below for each sample, and for each step, in samples.

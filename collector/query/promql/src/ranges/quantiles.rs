@@ -1,8 +1,8 @@
 //! `quantile_over_time` and `mad_over_time`: the samples of a range are kept sorted while it moves.
 
 use crate::PromqlError;
-use crate::evaluate::frame::{Frame, Window};
-use crate::evaluate::meter::Meter;
+use crate::frame::{Frame, Window};
+use crate::meter::Meter;
 use crate::quantile::{of_sorted, order};
 use crate::rows::{Numbers, Stretch};
 

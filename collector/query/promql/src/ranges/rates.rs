@@ -7,8 +7,9 @@
 use super::changes::is_float_reset;
 use super::sliding::Sliding;
 use super::starts::interval_of_delta;
-use super::{OverRange, seconds, size};
-use crate::evaluate::frame::{Frame, Window};
+use super::{seconds, size};
+use crate::frame::{Frame, Window};
+use crate::plan::function::OverRange;
 use crate::rows::{GAP, Stretch};
 use crate::sum::Sum;
 

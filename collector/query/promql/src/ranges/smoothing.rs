@@ -1,8 +1,8 @@
 //! `double_exponential_smoothing`, the method of Holt: older samples count less and less, and a trend is carried on.
 
 use crate::PromqlError;
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Meter;
+use crate::frame::Frame;
+use crate::meter::Meter;
 use crate::rows::{GAP, Grid, Numbers, Stretch};
 
 pub(super) fn check(numbers: &[Numbers], grid: Grid) -> Result<(), PromqlError> {

@@ -1,7 +1,7 @@
 //! `stddev_over_time` and `stdvar_over_time`.
 
 use super::sliding::{Sliding, Summary};
-use crate::evaluate::frame::Frame;
+use crate::frame::Frame;
 use crate::moments::Moments;
 use crate::rows::{GAP, Stretch};
 

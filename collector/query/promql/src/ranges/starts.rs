@@ -1,7 +1,7 @@
 //! What start times say about a counter: where it began again although its value did not fall.
 
 use super::{seconds, within};
-use crate::evaluate::frame::Frame;
+use crate::frame::Frame;
 use crate::notes::remarks::{Remark, Remarks};
 use crate::rows::Stretch;
 

@@ -1,7 +1,7 @@
 //! `sum_over_time`.
 
 use super::sliding::{Sliding, Summary};
-use crate::evaluate::frame::Frame;
+use crate::frame::Frame;
 use crate::rows::{GAP, Stretch};
 use crate::sum::Sum;
 

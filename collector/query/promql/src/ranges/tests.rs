@@ -1,8 +1,9 @@
 //! Each function over sliding ranges gives what it gives for one range at a time, calculated in the plainest way.
 
-use super::{OverRange, of_floats};
-use crate::evaluate::frame::Frame;
-use crate::evaluate::meter::Meter;
+use super::of_floats;
+use crate::frame::Frame;
+use crate::meter::Meter;
+use crate::plan::function::OverRange;
 use crate::quantile::{of_sorted, order};
 use crate::rows::{Grid, Numbers, Stretch, is_gap};
 use crate::tests::memory::Patient;

@@ -4,8 +4,8 @@
 //! each place where a range begins, not one for each sample.
 
 use crate::PromqlError;
-use crate::evaluate::meter::{Meter, Tally};
 use crate::histograms::total::Total;
+use crate::meter::{Meter, Tally};
 use model::NativeHistogram;
 use std::ops::Range;
 

@@ -2,7 +2,7 @@
 
 use super::seconds;
 use super::sliding::{Sliding, Summary};
-use crate::evaluate::frame::{Frame, Window};
+use crate::frame::{Frame, Window};
 use crate::rows::{GAP, Numbers, Stretch};
 
 /// Points around their centre, so that lines of two groups can be joined without the rounding errors of large times.

@@ -5,8 +5,8 @@
 
 use super::GAP;
 use crate::PromqlError;
-use crate::evaluate::meter::{Meter, Tally};
 use crate::histograms::bounds_of;
+use crate::meter::{Meter, Tally};
 use model::{NativeHistogram, SampleValue};
 use std::sync::Arc;
 

@@ -1,16 +1,15 @@
 //! `| parse regex /(?P<x>..)/ from f`, `| parse json`, `| parse logfmt`: fields out of a text.
 
-use super::words;
 use crate::error::SearchLangError;
 use crate::nearest::nearest;
-use crate::regex;
 use crate::scanner::Scanner;
+use crate::{pipe_words, regex};
 use model::{ParseSyntax, Pipe};
 
 pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
-    let syntax = match words::word(scanner) {
+    let syntax = match pipe_words::word(scanner) {
         "regex" => regex_with_names(scanner)?,
         "json" => ParseSyntax::Json,
         "logfmt" => ParseSyntax::Logfmt,
@@ -18,15 +17,15 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
             scanner.return_to(start);
             let what =
                 r"expected json, logfmt or regex, as in | parse json or | parse regex /user=(?P<user>\w+)/ from body";
-            let error = words::missing(scanner, what);
+            let error = pipe_words::missing(scanner, what);
             return Err(match nearest(other, &["regex", "json", "logfmt"]) {
                 Some(known) => error.suggest(known),
                 None => error,
             });
         }
     };
-    let from = match words::take_keyword(scanner, "from") {
-        true => Some(words::name(scanner, "expected a field name after `from`")?),
+    let from = match pipe_words::take_keyword(scanner, "from") {
+        true => Some(pipe_words::name(scanner, "expected a field name after `from`")?),
         false => None,
     };
     Ok(Pipe::Parse { syntax, from })
@@ -35,7 +34,7 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
 fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLangError> {
     scanner.skip_white_space();
     let Some(slashed) = scanner.slashed_anywhere() else {
-        return Err(words::missing(
+        return Err(pipe_words::missing(
             scanner,
             r"expected a regular expression between slashes, as in /user=(?P<user>\w+)/",
         ));

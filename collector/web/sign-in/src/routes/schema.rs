@@ -1,8 +1,8 @@
 //! The bodies of the session routes, and their entries in the OpenAPI document.
 
-use super::{CALLBACK_PATH, LOGIN_PATH, SESSION_PATH};
 use crate::holder::Identity;
 use crate::limits::{CLAIM_BYTES_MAX, COOKIE_TEXT_BYTES_MAX};
+use crate::paths::{CALLBACK_PATH, LOGIN_PATH, SESSION_PATH};
 use crate::rights::Rights;
 use crate::store::Ending;
 use schemars::JsonSchema;

@@ -1,4 +1,5 @@
-use super::{DatePart, part};
+use super::part;
+use crate::plan::function::DatePart;
 
 #[track_caller]
 fn check(seconds: f64, want: [f64; 8]) {

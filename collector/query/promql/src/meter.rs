@@ -180,6 +180,6 @@ impl<'a> Meter<'a> {
     }
 }
 
-pub(super) fn signed(samples: usize) -> isize {
+pub(crate) fn signed(samples: usize) -> isize {
     isize::try_from(samples).unwrap_or(isize::MAX)
 }

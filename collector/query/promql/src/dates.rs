@@ -1,21 +1,10 @@
 //! Parts of a date, in UTC, of a time in seconds.
 
+use crate::plan::function::DatePart;
 use chrono::{DateTime, Datelike, Timelike};
 
 /// The Gregorian calendar repeats every 400 years, weekdays included.
 const CYCLE_SECONDS: i64 = 146_097 * 86_400;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DatePart {
-    Minute,
-    Hour,
-    DayOfWeek,
-    DayOfMonth,
-    DayOfYear,
-    DaysInMonth,
-    Month,
-    Year,
-}
 
 /// Returns one part of a Unix time. Fractions of a second are ignored.
 pub(crate) fn part(part: DatePart, seconds: f64) -> f64 {

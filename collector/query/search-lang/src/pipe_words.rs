@@ -1,15 +1,15 @@
 //! The small parts that pipes are made of: words, names, counts, lists.
 
+use crate::aggregation;
 use crate::error::SearchLangError;
 use crate::field;
 use crate::limits::PIPE_ITEMS_MAX;
-use crate::pipes::stats;
 use crate::scanner::{Scanner, quote};
 use model::Field;
 use std::ops::Range;
 
 /// Reads a run of ASCII letters, digits and `_`; empty if there is none.
-pub(super) fn word<'a>(scanner: &mut Scanner<'a>) -> &'a str {
+pub(crate) fn word<'a>(scanner: &mut Scanner<'a>) -> &'a str {
     let word = peek_word(scanner);
     scanner.advance(word.len());
     word
@@ -22,7 +22,7 @@ fn peek_word<'a>(scanner: &Scanner<'a>) -> &'a str {
 }
 
 /// Skips white space, and then the keyword if it follows as a whole word.
-pub(super) fn take_keyword(scanner: &mut Scanner<'_>, keyword: &str) -> bool {
+pub(crate) fn take_keyword(scanner: &mut Scanner<'_>, keyword: &str) -> bool {
     scanner.skip_white_space();
     let is_there = begins_with_keyword(scanner.rest(), keyword);
     if is_there {
@@ -32,7 +32,7 @@ pub(super) fn take_keyword(scanner: &mut Scanner<'_>, keyword: &str) -> bool {
 }
 
 /// True if a text begins with the keyword as a whole word.
-pub(super) fn begins_with_keyword(text: &str, keyword: &str) -> bool {
+pub(crate) fn begins_with_keyword(text: &str, keyword: &str) -> bool {
     text.strip_prefix(keyword).is_some_and(|behind| behind.is_empty() || behind.starts_with(is_behind_keyword))
 }
 
@@ -42,13 +42,13 @@ fn is_behind_keyword(next: char) -> bool {
 }
 
 /// Skips white space, and then the character if it follows.
-pub(super) fn take(scanner: &mut Scanner<'_>, mark: &str) -> bool {
+pub(crate) fn take(scanner: &mut Scanner<'_>, mark: &str) -> bool {
     scanner.skip_white_space();
     scanner.take(mark)
 }
 
 /// Reads `as` and a column's name, if they follow. Any field name is also a valid column name.
-pub(super) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>, SearchLangError> {
+pub(crate) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>, SearchLangError> {
     if !take_keyword(scanner, "as") {
         return Ok(None);
     }
@@ -64,10 +64,10 @@ pub(super) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>,
 }
 
 /// Reads a field's name, or that of a figure's column as it is printed.
-pub(super) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, SearchLangError> {
+pub(crate) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
-    if let Some(column) = stats::take_column(scanner)? {
+    if let Some(column) = aggregation::take_column(scanner)? {
         return Ok(column);
     }
     match field::take_name(scanner)? {
@@ -80,7 +80,7 @@ pub(super) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, Searc
 }
 
 /// Reads a whole number up to `most`; `None` if no digit follows.
-pub(super) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
+pub(crate) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
     let word = word(scanner);
@@ -100,7 +100,7 @@ pub(super) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<
 }
 
 /// Reads items with commas between them; at least one.
-pub(super) fn list<T>(
+pub(crate) fn list<T>(
     scanner: &mut Scanner<'_>,
     mut item: impl FnMut(&mut Scanner<'_>) -> Result<T, SearchLangError>,
 ) -> Result<Vec<T>, SearchLangError> {
@@ -119,12 +119,12 @@ pub(super) fn list<T>(
 }
 
 /// The error of finding something else here than `what`.
-pub(super) fn missing(scanner: &Scanner<'_>, what: &str) -> SearchLangError {
+pub(crate) fn missing(scanner: &Scanner<'_>, what: &str) -> SearchLangError {
     SearchLangError::new(span_of_next(scanner), what)
 }
 
 /// The span up to the next white space; the last character at the end.
-pub(super) fn span_of_next(scanner: &Scanner<'_>) -> Range<usize> {
+pub(crate) fn span_of_next(scanner: &Scanner<'_>) -> Range<usize> {
     let here = scanner.span_here();
     let length = scanner.rest().find(|next: char| next.is_whitespace() || matches!(next, ',' | '|' | '(' | ')'));
     match length.unwrap_or(scanner.rest().len()) {
