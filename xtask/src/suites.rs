@@ -274,7 +274,7 @@ pub(crate) const SUITES: &[Suite] = &[
         summary: "real SDKs, Envoy, MCP clients, DuckDB, and examples/shop",
         budget: seconds(90),
         installation: seconds(150),
-        subjects: &["receivers", "codecs", "mcp"],
+        subjects: &["receivers", "log-parser", "codecs", "mask", "mcp"],
         needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
         ..USUAL
     },
@@ -342,7 +342,7 @@ pub(crate) const SUITES: &[Suite] = &[
         budget: seconds(30),
         installation: seconds(90),
         load: Load::OneCore,
-        subjects: &["receivers", "scraper", "codecs"],
+        subjects: &["receivers", "scraper", "log-parser", "codecs", "mask"],
         needs: &[
             LINUX,
             APT,

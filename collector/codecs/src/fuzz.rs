@@ -4,22 +4,21 @@ mod memory;
 
 pub use memory::{DECODERS, Decoder, Reserve};
 
-use crate::CodecError;
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
 use crate::log_file::{LogFile, Origin};
-use crate::log_line::{self, Bounds, joined};
-use crate::mask::{MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text};
 use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp_json as json;
 use crate::protobuf::MessageWriter;
 use crate::remote_write::v2;
 use crate::translation::RequestBuilder;
+use crate::{CodecError, joined};
 use crate::{elasticsearch, exposition, loki, syslog, zipkin};
 use basics::{Timestamp, ignore_error};
+use log_parser::Bounds;
+use log_parser::limits::{LINE_AGE_MAX, LINE_CLOCK_SKEW_MAX};
 use model::{PointValue, Signal, Telemetry, ValueKind, Zone};
-use std::sync::LazyLock;
 
 const RECEIVED: Timestamp = Timestamp(1_800_000_000_000_000_000);
 const PEER: core::net::IpAddr = core::net::IpAddr::V4(core::net::Ipv4Addr::LOCALHOST);
@@ -67,14 +66,17 @@ pub fn log_line(line: &[u8]) {
         return;
     };
     let mut batch = sent.clone();
-    log_line::fill(&mut batch, &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes });
+    log_parser::fill(
+        &mut batch,
+        &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes },
+    );
     assert_eq!(batch.body, sent.body);
     assert!(
-        log_line::charged_bytes(&batch) <= validation.head_bytes,
+        log_parser::charged_bytes(&batch) <= validation.head_bytes,
         "the estimate of {} is too low",
         validation.head_bytes
     );
-    let believed = RECEIVED.saturating_sub(limits::LINE_AGE_MAX)..=RECEIVED.saturating_add(limits::LINE_CLOCK_SKEW_MAX);
+    let believed = RECEIVED.saturating_sub(LINE_AGE_MAX)..=RECEIVED.saturating_add(LINE_CLOCK_SKEW_MAX);
     assert!(batch.time_unix_nano.iter().all(|time| *time == 0 || believed.contains(&Timestamp(time.cast_signed()))));
     assert!(batch.severity.iter().all(|severity| *severity <= 24));
     let text = batch.body.get(0);
@@ -218,7 +220,7 @@ fn check_decodes(signal: Telemetry, body: &[u8], validation: &Validation) {
     };
     let mut batch = decode(signal, body, &rejected).expect("what was surveyed is decoded");
     if signal == Signal::Logs {
-        log_line::fill(
+        log_parser::fill(
             &mut batch,
             &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes },
         );
@@ -252,42 +254,7 @@ fn items_of(value: &PointValue) -> usize {
     }
 }
 
-/// A masked request holds exactly the records that validation accepted. The first byte chooses the form of the request.
-pub fn mask(input: &[u8]) {
-    static RULE: LazyLock<MaskRule> =
-        LazyLock::new(|| MaskRule::new(&Preset::ALL, &["a.b"], &[r#"x":\S+"#]).expect("the rule is constant"));
-    let Some((first, body)) = input.split_first() else { return };
-    let signal = Telemetry::ALL.get(usize::from(first % 5)).copied();
-    if first % 5 == 4 {
-        mask_text(&[&RULE], &String::from_utf8_lossy(body));
-        return;
-    }
-    let limits = RecordLimits { attributes_max: 16, ..limits(signal.unwrap_or(Telemetry::Metrics)) };
-    let validation_of = |body: &[u8]| match signal {
-        Some(_) => validate(body, &limits, RECEIVED),
-        None => crate::remote_write::validate(body, &limits),
-    };
-    let Ok(before) = validation_of(body) else { return };
-    let left_out: Vec<u32> = before.rejected.iter().map(|rejection| rejection.ordinal).collect();
-    let form = signal.map_or(RequestForm::RemoteWrite, RequestForm::Otlp);
-    // Tags keep the names of labels distinct.
-    let tagger = |secret: &[u8]| {
-        secret.iter().fold(0_u64, |tag, byte| (tag ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15))
-    };
-    let job = MaskJob {
-        form,
-        rules: &[&RULE],
-        left_out: &left_out,
-        bytes_max: 300 * body.len() + 8_192,
-        tagger: Some(&tagger),
-    };
-    let masked = mask_request(body, &job).expect("what was surveyed is masked");
-    assert_eq!(masked.message.capacity(), job.bytes_max, "the output stays within what was reserved");
-    let after = validation_of(&masked.message).expect("a masked request is sound");
-    assert_eq!((after.received as usize + left_out.len(), after.rejected.len()), (before.received as usize, 0));
-}
-
-/// Remote write: what is validated is read, also when it is masked. The first byte chooses the version.
+/// Remote write: what is validated is read. The first byte chooses the version.
 pub fn remote_write(input: &[u8]) {
     let Some((first, mut body)) = input.split_first() else { return };
     let (limits, mut expanded) = (limits(Telemetry::Metrics), Vec::new());
@@ -312,7 +279,6 @@ pub fn remote_write(input: &[u8]) {
     assert_eq!(metadata.expect("what was surveyed is read").is_empty(), !validation.has_metadata);
     assert_eq!((records, exemplars), (validation.received as usize, validation.written.exemplars as usize));
     assert!(bytes <= validation.head_bytes, "estimated {} bytes, holds {bytes}", validation.head_bytes);
-    mask(&[&[3], body].concat());
 }
 
 /// The output never exceeds the limit. The first byte chooses the coding.

@@ -9,8 +9,8 @@
 //! What is not here: reading bodies, charging the memory budget, choosing status codes, writing to any store.
 //!
 //! Start at [`otlp::records::validate`], or at [`remote_write::validate`] for what Prometheus sends; [`inflate::Inflater`]
-//! comes before it and [`otlp::response`] after it. [`mask`] rewrites a request without its secrets. [`log_line`]
-//! completes decoded log records.
+//! comes before it and [`otlp::response`] after it. The crate `mask` rewrites a request without its secrets, and
+//! [`log_parser`] completes decoded log records.
 //!
 //! [`loki`], [`elasticsearch`], [`zipkin`], [`syslog`] and [`log_file`] are translations into OTLP, which all use
 //! [`translation::RequestBuilder`]. [`exposition`] reads the pages of Prometheus exporters.
@@ -24,14 +24,12 @@ mod error;
 pub mod exposition;
 mod histogram;
 pub mod inflate;
+pub mod joined;
 pub mod log_file;
-pub mod log_line;
 pub mod loki;
-pub mod mask;
 mod new_attributes;
 pub mod otlp;
 pub mod otlp_json;
-mod pod_name;
 mod protobuf;
 mod proxies;
 pub mod remote_write;
@@ -45,7 +43,7 @@ pub mod zipkin;
 pub mod fuzz;
 
 pub use error::CodecError;
-pub use protobuf::{Malformed, MessageWriter, OpenMessage};
+pub use protobuf::{Field, Fields, Malformed, MessageWriter, OpenMessage};
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,7 @@
 //! The limits of this crate, and what happens at each.
 
 use basics::{KIB, MIB};
-use model::limits::{KEY_CHARGE_BYTES, NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
+use model::limits::{NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
 use std::time::Duration;
 
 /// Most records of one request; at one more the request is refused as too large.
@@ -88,53 +88,14 @@ pub const METRIC_CHARGE_BYTES: u64 = 128;
 /// limit of names in Kubernetes.
 pub const PROXY_NAME_BYTES_MAX: usize = 253;
 
-/// What a log record without a severity is charged for the text of one. A longer text names no level.
-pub const SEVERITY_TEXT_CHARGE_BYTES: u64 = 16;
-
-/// Longest type, message or stack trace of an exception that is copied from a line; the rest is only in the line.
-pub const EXCEPTION_TEXT_BYTES_MAX: usize = 64 * 1024;
-
-/// What the three keys of exceptions are charged, once for a request.
-pub const EXCEPTION_KEYS_CHARGE_BYTES: u64 = 3 * (KEY_CHARGE_BYTES + 20);
-
 /// Most that a request is charged for the exceptions that its lines may hold. Further exceptions stay in their lines.
 pub const EXCEPTIONS_CHARGE_BYTES_MAX: u64 = 8 * MIB;
 
-/// Most distinct origins (containers, services) that the lines of a request may name; the records of further ones stay
-/// in the stream they were sent in. Fluent Bit sends one origin in a request, and a node runs a few hundred.
-pub const LINE_STREAMS_MAX: usize = 512;
-
-/// What each of the first [`LINE_STREAMS_MAX`] lines of a request is charged for the stream that it may add.
+/// What each of the first [`log_parser::limits::LINE_STREAMS_MAX`] lines of a request is charged for the stream that it may add.
 pub const LINE_STREAM_CHARGE_BYTES: u64 = STREAM_CHARGE_BYTES + 4 * NODE_CHARGE_BYTES;
 
 /// What a line is charged in addition when it may have the metadata of Kubernetes.
 pub const KUBERNETES_CHARGE_BYTES: u64 = 16 * NODE_CHARGE_BYTES;
-
-/// Longest name of a service, pod or label that is taken from a line; a longer one is ignored. Kubernetes allows 253 bytes.
-pub const LINE_NAME_BYTES_MAX: usize = 256;
-
-/// Most known fields of a logfmt line that are read; further ones are ignored.
-pub const LINE_FIELDS_MAX: usize = 16;
-
-/// Most words before the level of a plain line, and the longest of them. With more, the line has no level.
-pub const LINE_HEADER_WORDS_MAX: usize = 8;
-/// See [`LINE_HEADER_WORDS_MAX`].
-pub const LINE_HEADER_BYTES_MAX: usize = 160;
-
-/// Oldest time of a line, before its receipt, that becomes its record's time. Lines thus reach back one partition at most.
-pub const LINE_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
-
-/// How far a line's time may be after its receipt, or, whatever its age, before its observed time.
-pub const LINE_CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
-
-/// How far a time without a zone may be from the observed time and still count as UTC. Zones are 15 minutes apart or more.
-pub const LINE_ZONELESS_SKEW_MAX: Duration = Duration::from_secs(7 * 60);
-
-/// How much of a plain line is searched for the ids of a trace.
-pub const LINE_IDS_BYTES_MAX: usize = 2_048;
-
-/// Most lines of a record before its stack trace; a later one is not recognised.
-pub const CRASH_LINES_BEFORE_MAX: usize = 64;
 
 /// Longest line of a file or message of syslog, and longest stack trace that is joined. The rest becomes further records.
 pub const LINE_BYTES_MAX: usize = 512 * 1024;
@@ -175,28 +136,6 @@ pub const LINE_AHEAD_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Keys remembered while surveying, so that a key that every record repeats is charged once.
 pub const KEYS_REMEMBERED: usize = 512;
 const _: () = assert!(KEYS_REMEMBERED.is_power_of_two());
-
-/// Longest text that is searched for secrets; a longer one is masked whole. No record can hold one, only a resource or scope.
-pub const MASK_TEXT_BYTES_MAX: usize = 1024 * 1024;
-const _: () = assert!(MASK_TEXT_BYTES_MAX as u64 >= RECORD_BYTES_MAX);
-
-/// Most levels of escapes that are decoded in a search for secrets; a text with more is masked whole.
-pub const MASK_LEVELS_MAX: u8 = 6;
-
-/// Most matches of one pattern in one text; the rest of the text is then masked. Each search is linear, but may read to the end.
-pub const MASK_MATCHES_MAX: usize = 4_096;
-
-/// How often the searches that follow matches may read one text, over all patterns and levels; the rest is then masked.
-pub(crate) const MASK_REREADS_MAX: usize = 256;
-
-/// How much of the keys around a field counts when its path is matched.
-pub const MASK_PATH_BYTES_MAX: usize = 256;
-
-/// Largest compiled pattern; a larger one is an error in the configuration.
-pub const MASK_REGEX_BYTES_MAX: usize = 2 * 1024 * 1024;
-
-/// The cache of a pattern on each thread. When it is too small, the pattern runs on a slower engine.
-pub const MASK_REGEX_CACHE_BYTES: usize = 512 * 1024;
 
 const _: () = assert!(MESSAGE_BYTES_MAX as u64 == 4 * KIB);
 

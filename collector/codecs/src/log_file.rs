@@ -18,11 +18,11 @@ mod origin;
 pub use origin::Origin;
 
 use crate::limits::{LINE_AHEAD_MAX, LINE_BYTES_MAX, LINE_LOOK_AHEAD_BYTES};
-use crate::log_line::{LineReader, crash};
 use crate::protobuf::text;
 use crate::translation::RequestBuilder;
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
+use log_parser::{LineReader, crash};
 use model::{Level, LineSyntax, Zone, json};
 use multiline::Trace;
 use std::borrow::Cow;

@@ -8,12 +8,13 @@
 mod labels;
 
 use crate::CodecError;
-use crate::log_line::time::{self, Window};
 use crate::otlp_json::reader::JsonReader;
 use crate::protobuf::{Fields, Malformed, text};
 use crate::translation::{Attributes, LogRecord, RequestBuilder};
 use basics::Timestamp;
 use labels::Labels;
+use log_parser::time;
+use log_parser::time::Window;
 use model::Zone;
 
 const STREAMS: u32 = 1;

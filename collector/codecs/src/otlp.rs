@@ -6,6 +6,6 @@
 
 pub mod records;
 pub mod response;
-pub(crate) mod schema;
+pub mod schema;
 pub(crate) mod severity;
 pub(crate) mod value;

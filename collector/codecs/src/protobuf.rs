@@ -10,8 +10,7 @@ mod varint;
 mod walk;
 mod write;
 
-pub use walk::Malformed;
-pub(crate) use walk::{Field, Fields};
+pub use walk::{Field, Fields, Malformed};
 pub use write::{MessageWriter, OpenMessage};
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ mod tags;
 
 use crate::limits::PROXY_NAME_BYTES_MAX;
 use crate::new_attributes::{self, NewAttribute, NewKey};
-use crate::pod_name::workload_of_pod;
+use log_parser::pod_name::workload_of_pod;
 use model::limits::{ATTRIBUTE_CHARGE_BYTES, NODE_CHARGE_BYTES};
 use model::{
     DecodedRecords, PROXIED_SERVICE_KEY, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, Signal, Stream,

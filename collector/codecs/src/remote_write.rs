@@ -15,6 +15,7 @@
 
 mod histogram;
 mod metadata;
+pub mod schema;
 pub mod v2;
 pub mod write;
 
@@ -26,42 +27,14 @@ use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Validation};
 use crate::protobuf::{Field, Fields, Malformed};
 use basics::Timestamp;
 use histogram::read_histogram;
-pub(crate) use histogram::{bucket_span, histogram_fields};
-pub(crate) use metadata::metadata_fields;
 use metadata::read_metadata;
 use model::limits::EXEMPLAR_LABEL_BYTES_MAX;
 use model::{Exemplar, LabelSet, NativeHistogram, Sample, SampleValue};
+use schema::{exemplar, label, sample, time_series, write_request};
 use std::sync::Arc;
 
-pub(crate) mod write_request {
-    pub(crate) const TIMESERIES: u32 = 1;
-    pub(crate) const METADATA: u32 = 3;
-}
-pub(crate) mod time_series {
-    pub(crate) const LABELS: u32 = 1;
-    pub(crate) const SAMPLES: u32 = 2;
-    pub(crate) const EXEMPLARS: u32 = 3;
-    pub(crate) const HISTOGRAMS: u32 = 4;
-    /// Where the first drafts of 2.0 have the start of all samples of the series.
-    pub(crate) const START_TIMESTAMP: u32 = 6;
-}
-pub(crate) mod exemplar {
-    pub(crate) const LABELS: u32 = 1;
-    pub(crate) const VALUE: u32 = 2;
-    pub(crate) const TIMESTAMP: u32 = 3;
-}
-pub(crate) mod label {
-    pub(crate) const NAME: u32 = 1;
-    pub(crate) const VALUE: u32 = 2;
-}
-pub(crate) mod sample {
-    pub(crate) const VALUE: u32 = 1;
-    pub(crate) const TIMESTAMP: u32 = 2;
-    pub(crate) const START_TIMESTAMP: u32 = 3;
-}
-
 /// The label that names the metric.
-pub(crate) const NAME_LABEL: &str = "__name__";
+pub const NAME_LABEL: &str = "__name__";
 /// What a sample takes until it is in a part.
 const SAMPLE_CHARGE_BYTES: u64 = 24;
 /// What an exemplar takes, and each of its labels besides its texts.
@@ -424,8 +397,9 @@ const LABELS_KEY: u8 = 10;
 const NAME_KEY: u8 = 10;
 const VALUE_KEY: u8 = 18;
 
+/// Reads the name and the value of a `Label` message.
 #[inline]
-pub(crate) fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
+pub fn read_label(message: &[u8]) -> Result<(&[u8], &[u8]), Malformed> {
     // Nearly every label is a short name and then a short value.
     if let [NAME_KEY, name_bytes @ ..0x80, rest @ ..] = message
         && let Some((name, [VALUE_KEY, value_bytes @ ..0x80, value @ ..])) =

@@ -12,14 +12,15 @@ pub use framing::{Framer, Opening};
 pub use zones::{SenderZone, SenderZones};
 
 use crate::CodecError;
-use crate::limits::{LINE_NAME_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
-use crate::log_line::header_time::{self, HeaderTime};
-use crate::log_line::time::month_of;
-use crate::log_line::{id_key, level};
+use crate::limits::TRANSLATED_ATTRIBUTES_MAX;
 use crate::protobuf::text;
 use crate::translation::{Attributes, COPIES_OF_LINE, HOST_NAME, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
 use core::net::IpAddr;
+use log_parser::header_time::HeaderTime;
+use log_parser::limits::LINE_NAME_BYTES_MAX;
+use log_parser::time::month_of;
+use log_parser::{header_time, id_key, level};
 use std::borrow::Cow;
 
 /// The names of the severities, by their numbers.

@@ -12,6 +12,7 @@ mod corpus;
 mod decoder_memory;
 mod differential;
 mod hostile;
+mod log_lines;
 mod memory;
 mod metrics;
 mod senders;

@@ -16,12 +16,12 @@ use crate::CodecError;
 use crate::limits::{
     ATTRIBUTES_MAX, FLATTENED_KEY_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX, WORKING_BYTES,
 };
-use crate::log_line::{LineReader, access};
 use crate::otlp::schema::{
     any_value, export_request, key_value, log_record, resource, resource_records, scope_records,
 };
 use crate::protobuf::MessageWriter;
 use basics::Timestamp;
+use log_parser::{LineReader, access};
 use model::{Level, Severity, Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! The section `collector.mask`: secrets that are masked, and records that are dropped, before anything is written.
 
 use super::{check_tenants, tenants_of};
-use codecs::mask::{MaskRule, MaskRuleError, Preset};
+use mask::{MaskRule, MaskRuleError, Preset};
 use pipeline::{DropRule, DropRuleError, MaskSettings, NamedRule, Signal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -27,7 +27,7 @@ const WORLD: &[(&str, &str)] = &[
     ("Rng::new", "take a seed as an argument"),
 ];
 /// Crates whose input comes from strangers.
-const STRANGERS: &[&str] = &["codecs", "resp"];
+const STRANGERS: &[&str] = &["log-parser", "codecs", "mask", "resp"];
 
 fn with_word(files: &[RustFile], word: &str, message: &str) -> Vec<Finding> {
     let mut findings = Vec::new();

@@ -4,14 +4,15 @@
 
 use super::{PEER, RECEIVED};
 use crate::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
+use crate::joined;
 use crate::limits::{ATTRIBUTES_MAX, INFLATE_STEP_BYTES, RECORD_BYTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
-use crate::log_line::{self, Bounds, joined};
 use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::remote_write::{self, v2};
 use crate::syslog::{Framer, MessageBatch, SenderZone, SenderZones};
 use crate::translation::RequestBuilder;
 use crate::{CodecError, elasticsearch, loki, otlp_json, zipkin};
 use basics::Timestamp;
+use log_parser::Bounds;
 use model::{Signal, Telemetry, Zone};
 
 /// Stands for the limit of a request.
@@ -117,7 +118,7 @@ fn decode_records(
         Telemetry::Logs => {
             let mut batch = decode(Signal::Logs, message, &rejected)?;
             let bounds = Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes };
-            log_line::fill(&mut batch, &bounds);
+            log_parser::fill(&mut batch, &bounds);
         }
         Telemetry::Spans => drop(decode(Signal::Spans, message, &rejected)?),
         Telemetry::Metrics => drop(decode_metrics(message, &rejected)?),

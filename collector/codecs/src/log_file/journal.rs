@@ -4,10 +4,10 @@
 //! is too long to be printed without `--all`.
 
 use super::entry::{Entry, Wrapper};
-use crate::log_line::id_key;
 use crate::syslog::SEVERITIES;
 use crate::translation::Attributes;
 use basics::Timestamp;
+use log_parser::id_key;
 use model::json;
 
 const TIME: &str = "__REALTIME_TIMESTAMP";

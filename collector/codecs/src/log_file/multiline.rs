@@ -3,7 +3,7 @@
 //! An indented or blank line always does. Any other needs a reason, so that the plain output of a program stays one record a line.
 //! A stack trace continues a warning or an error, which usually announces it. After any other line it is a record of its own.
 
-use crate::log_line::crash;
+use log_parser::crash;
 
 /// The lines between the place of an error and its name in Node.js: the source, a marker and a blank line.
 const NODE_PREAMBLE_LINES: u8 = 4;

@@ -1,7 +1,8 @@
 //! What the path of a file says about its records.
 
+use crate::service_name;
 use crate::translation::Attributes;
-use crate::{pod_name, service_name};
+use log_parser::pod_name;
 
 /// The resource of a file's records.
 #[derive(Debug, Clone, Default)]

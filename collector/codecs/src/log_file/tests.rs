@@ -323,7 +323,7 @@ fn an_applications_line_is_not_taken_for_syslog() {
 fn the_month_comes_first_unless_that_date_is_still_to_come() {
     let day_of = |line: &str, today: &str| {
         let now = Timestamp::parse_rfc3339(&format!("{today}T12:00:00Z")).unwrap();
-        crate::log_line::header_time::find(line, now).unwrap().shown.to_string()
+        log_parser::header_time::find(line, now).unwrap().shown.to_string()
     };
     assert_eq!(day_of("11/12/2026 10:00:00 AM paid", "2026-12-11"), "2026-11-12T10:00:00Z");
     assert_eq!(day_of("03/01/2026 10:00:00 am paid", "2026-01-03"), "2026-01-03T10:00:00Z");

@@ -2,9 +2,9 @@
 
 use crate::CodecError;
 use crate::limits::SENT_LABELS_MAX;
-use crate::log_line::is_level_key;
 use crate::protobuf::text;
 use crate::translation::{COPIES_OF_RESOURCE, RequestBuilder, SERVICE_NAME};
+use log_parser::is_level_key;
 use model::{Level, json};
 
 const SERVICE_LABEL: &str = "service_name";

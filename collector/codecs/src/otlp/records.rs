@@ -25,7 +25,7 @@ mod validate;
 
 pub use decode::decode;
 pub use metric::decode_metrics;
-pub(crate) use metric::points_of;
+pub use metric::points_of;
 pub use validate::validate;
 
 use crate::limits::{LINE_BYTES_MAX, RECORDS_MAX};
@@ -68,7 +68,7 @@ pub struct Validation {
     pub decoding_bytes: u64,
     /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
-    /// Some accepted record needs [`separate`](crate::log_line::joined::separate).
+    /// Some accepted record needs [`separate`](crate::joined::separate).
     pub has_joined_lines: bool,
     /// What is odd, but no reason to reject.
     pub notes: ValidationNotes,

@@ -50,9 +50,9 @@ pub enum Malformed {
 
 /// One field as it was written.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Field<'a> {
+pub struct Field<'a> {
     /// Its number in the message's definition.
-    pub(crate) number: u32,
+    pub number: u32,
     value: Raw<'a>,
 }
 
@@ -67,7 +67,7 @@ enum Raw<'a> {
 
 /// The fields of a message, in the order written. Groups are skipped as one field.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Fields<'a> {
+pub struct Fields<'a> {
     rest: &'a [u8],
 }
 
@@ -79,12 +79,15 @@ const WIRE_GROUP_END: u8 = 4;
 const WIRE_FIXED32: u8 = 5;
 
 impl<'a> Fields<'a> {
-    pub(crate) fn new(message: &'a [u8]) -> Fields<'a> {
+    /// Starts at the first field of a message.
+    #[inline]
+    pub fn new(message: &'a [u8]) -> Fields<'a> {
         Fields { rest: message }
     }
 
     /// Bytes of the message that are not walked yet.
-    pub(crate) fn left(&self) -> usize {
+    #[inline]
+    pub fn left(&self) -> usize {
         self.rest.len()
     }
 
@@ -92,7 +95,8 @@ impl<'a> Fields<'a> {
     ///
     /// The common forms are read inline: a call and its large result cost more than reading such a field.
     #[inline(always)]
-    pub(crate) fn next(&mut self) -> Result<Option<Field<'a>>, Malformed> {
+    #[allow(clippy::should_implement_trait, reason = "callers pass errors on with `?`, which an iterator would hinder")]
+    pub fn next(&mut self) -> Result<Option<Field<'a>>, Malformed> {
         if self.rest.is_empty() {
             return Ok(None);
         }
@@ -122,7 +126,7 @@ impl<'a> Fields<'a> {
     }
 
     /// The next field that has this number.
-    pub(crate) fn next_numbered(&mut self, number: u32) -> Result<Option<Field<'a>>, Malformed> {
+    pub fn next_numbered(&mut self, number: u32) -> Result<Option<Field<'a>>, Malformed> {
         while let Some(field) = self.next()? {
             if field.number == number {
                 return Ok(Some(field));
@@ -234,7 +238,7 @@ fn split_short_varint(bytes: &[u8]) -> Option<(u16, &[u8])> {
 impl<'a> Field<'a> {
     /// A string, a byte string or a nested message.
     #[inline]
-    pub(crate) fn bytes(&self) -> Result<&'a [u8], Malformed> {
+    pub fn bytes(&self) -> Result<&'a [u8], Malformed> {
         match self.value {
             Raw::Bytes(bytes) => Ok(bytes),
             _ => Err(self.wrong_wire_type()),
@@ -243,7 +247,7 @@ impl<'a> Field<'a> {
 
     /// An integer, enum or bool of variable length.
     #[inline]
-    pub(crate) fn varint(&self) -> Result<u64, Malformed> {
+    pub fn varint(&self) -> Result<u64, Malformed> {
         match self.value {
             Raw::Varint(number) => Ok(number),
             _ => Err(self.wrong_wire_type()),
@@ -259,7 +263,7 @@ impl<'a> Field<'a> {
 
     /// A `fixed64`, or the bits of a double.
     #[inline]
-    pub(crate) fn fixed64(&self) -> Result<u64, Malformed> {
+    pub fn fixed64(&self) -> Result<u64, Malformed> {
         match self.value {
             Raw::Fixed64(bits) => Ok(bits),
             _ => Err(self.wrong_wire_type()),
@@ -299,7 +303,7 @@ impl<'a> Field<'a> {
 
     /// A `fixed32`.
     #[inline]
-    pub(crate) fn fixed32(&self) -> Result<u32, Malformed> {
+    pub fn fixed32(&self) -> Result<u32, Malformed> {
         match self.value {
             Raw::Fixed32(bits) => Ok(bits),
             _ => Err(self.wrong_wire_type()),

@@ -42,7 +42,7 @@ impl<'a> MessageWriter<'a> {
     }
 
     /// Begins a nested message as field `number`.
-    pub(crate) fn begin(&mut self, number: u32) -> OpenMessage {
+    pub fn begin(&mut self, number: u32) -> OpenMessage {
         self.key(number, 2);
         self.out.extend_from_slice(&[0; LENGTH_BYTES]);
         OpenMessage { body_start: self.out.len(), length_bytes: LENGTH_BYTES }
@@ -62,7 +62,7 @@ impl<'a> MessageWriter<'a> {
     }
 
     /// Ends what [`MessageWriter::begin`] began. The message must be shorter than 256 MiB.
-    pub(crate) fn end(&mut self, open: OpenMessage) {
+    pub fn end(&mut self, open: OpenMessage) {
         let mut length = self.out.len().saturating_sub(open.body_start);
         let slot = open.body_start.checked_sub(LENGTH_BYTES).and_then(|start| self.out.get_mut(start..open.body_start));
         let slot = slot.expect("begin left space for the length");
@@ -89,18 +89,25 @@ impl<'a> MessageWriter<'a> {
     }
 
     /// The bytes written so far.
-    pub(crate) fn len(&self) -> usize {
+    #[inline]
+    pub fn len(&self) -> usize {
         self.out.len()
     }
 
+    /// Whether nothing has been written.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
     /// Discards the fields that were written or begun after [`MessageWriter::len`] returned `length`.
-    pub(crate) fn truncate(&mut self, length: usize) {
+    #[inline]
+    pub fn truncate(&mut self, length: usize) {
         self.out.truncate(length);
     }
 
     /// Appends a piece of a string, inside of its field.
     #[inline]
-    pub(crate) fn raw(&mut self, piece: &[u8]) {
+    pub fn raw(&mut self, piece: &[u8]) {
         if self.out.len() + piece.len() > self.bytes_max {
             self.bytes_max = 0;
             return;
@@ -125,7 +132,8 @@ impl<'a> MessageWriter<'a> {
         self.out.extend_from_slice(&bits.to_le_bytes());
     }
 
-    pub(crate) fn fixed32(&mut self, number: u32, bits: u32) {
+    /// Appends a `fixed32`.
+    pub fn fixed32(&mut self, number: u32, bits: u32) {
         self.key(number, 5);
         self.out.extend_from_slice(&bits.to_le_bytes());
     }

@@ -4,36 +4,13 @@
 //! counts are walked, so the offset and the length of a span cost nothing.
 
 use super::WrittenSample;
+use super::schema::{bucket_span, histogram_fields};
 use crate::histogram::{HistogramBuilder, Sign, as_count};
 use crate::otlp::records::RejectReason;
 use crate::protobuf::{Field, Fields, Malformed};
 use histogram_fields as field_of;
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{ResetHint, STALE, is_stale};
-
-pub(crate) mod histogram_fields {
-    pub(crate) const COUNT_INT: u32 = 1;
-    pub(crate) const COUNT_FLOAT: u32 = 2;
-    pub(crate) const SUM: u32 = 3;
-    pub(crate) const SCHEMA: u32 = 4;
-    pub(crate) const ZERO_THRESHOLD: u32 = 5;
-    pub(crate) const ZERO_COUNT_INT: u32 = 6;
-    pub(crate) const ZERO_COUNT_FLOAT: u32 = 7;
-    pub(crate) const NEGATIVE_SPANS: u32 = 8;
-    pub(crate) const NEGATIVE_DELTAS: u32 = 9;
-    pub(crate) const NEGATIVE_COUNTS: u32 = 10;
-    pub(crate) const POSITIVE_SPANS: u32 = 11;
-    pub(crate) const POSITIVE_DELTAS: u32 = 12;
-    pub(crate) const POSITIVE_COUNTS: u32 = 13;
-    pub(crate) const RESET_HINT: u32 = 14;
-    pub(crate) const TIMESTAMP: u32 = 15;
-    pub(crate) const CUSTOM_VALUES: u32 = 16;
-    pub(crate) const START_TIMESTAMP: u32 = 17;
-}
-pub(crate) mod bucket_span {
-    pub(crate) const OFFSET: u32 = 1;
-    pub(crate) const LENGTH: u32 = 2;
-}
 
 /// The schema of a histogram with custom bounds.
 const CUSTOM_SCHEMA: i32 = -53;

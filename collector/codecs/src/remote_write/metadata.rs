@@ -1,13 +1,7 @@
 //! What a sender says about a metric: its type, help text and unit.
 
+use super::schema::metadata_fields;
 use crate::protobuf::{Field, Fields};
-
-pub(crate) mod metadata_fields {
-    pub(crate) const TYPE: u32 = 1;
-    pub(crate) const NAME: u32 = 2;
-    pub(crate) const HELP: u32 = 4;
-    pub(crate) const UNIT: u32 = 5;
-}
 
 /// The metadata of a metric, borrowed from its request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

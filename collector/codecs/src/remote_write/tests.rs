@@ -143,6 +143,7 @@ fn span(number: u32, offset: i64, length: u64) -> Part {
 /// What is read of a request, a line for each rejection, sample, exemplar and metadata.
 fn lines(body: &[u8]) -> Vec<String> {
     crate::fuzz::remote_write(&[&[1], body].concat());
+    mask::fuzz::remote_write(&[&[1], body].concat());
     let limits = RecordLimits {
         attributes_max: 16,
         record_bytes_max: 1 << 20,
@@ -248,6 +249,7 @@ fn second_version(symbols: &[&str], series: Vec<Vec<Part>>) -> Vec<u8> {
 
 fn expanded(body: &[u8]) -> Vec<u8> {
     crate::fuzz::remote_write(&[&[2], body].concat());
+    mask::fuzz::remote_write(&[&[2], body].concat());
     let mut message = Vec::new();
     v2::expand(body, &mut message).unwrap();
     message
@@ -303,7 +305,7 @@ fn a_long_symbol_that_is_used_many_times_is_priced_before_it_is_copied() {
 
 #[test]
 fn masking_tells_the_uses_of_a_symbol_apart_and_keeps_histograms_and_start_times() {
-    use crate::mask::{MaskJob, MaskRule, RequestForm, mask_request};
+    use mask::{MaskJob, MaskRule, RequestForm, mask_request};
     let histogram = |count| Nested(3, vec![Whole(1, count), span(11, 1, 1), Signed(12, 2), Whole(15, 9), Whole(17, 4)]);
     let parts = vec![
         Packed(1, vec![1, 2, 3, 2]),

@@ -10,7 +10,8 @@
 //!
 //! Start at [`expand`].
 
-use super::{MetricType, NAME_LABEL, exemplar, label, metadata_fields, time_series, write_request};
+use super::schema::{exemplar, label, metadata_fields, time_series, write_request};
+use super::{MetricType, NAME_LABEL};
 use crate::CodecError;
 use crate::limits::{EXPANDED_BYTES_MAX, SYMBOLS_MAX};
 use crate::protobuf::{Field, Fields, Malformed, MessageWriter};

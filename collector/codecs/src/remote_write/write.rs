@@ -1,6 +1,7 @@
 //! Writes a request of remote write 1.0, which is what a scrape becomes.
 
-use super::{WrittenMetadata, exemplar, label, metadata_fields, sample, time_series, write_request};
+use super::WrittenMetadata;
+use super::schema::{exemplar, label, metadata_fields, sample, time_series, write_request};
 use crate::protobuf::MessageWriter;
 
 /// An exemplar of a sample.

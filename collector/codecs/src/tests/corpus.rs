@@ -44,11 +44,6 @@ fn otlp_metrics_json() {
 }
 
 #[test]
-fn mask() {
-    replay("mask", Effort::default(), fuzz::mask);
-}
-
-#[test]
 fn log_line() {
     replay("log_line", Effort::default(), fuzz::log_line);
 }

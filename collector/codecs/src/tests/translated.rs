@@ -1,10 +1,11 @@
 //! Shows a translated request as the store would get it.
 
 use super::build::{RECEIVED, wide_limits};
-use crate::log_line::{self, Bounds, joined};
+use crate::joined;
 use crate::otlp::records::{RecordLimits, decode, validate};
 use crate::translation::RequestBuilder;
 use basics::Timestamp;
+use log_parser::Bounds;
 use model::{DecodedRecords, Severity, Signal, SpanId, TraceId, ValueKind};
 
 pub(crate) const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -69,7 +70,7 @@ pub(crate) fn stored(signal: Signal, out: RequestBuilder) -> (DecodedRecords, us
     let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let mut batch = decode(signal, &request, &rejected).unwrap();
     if signal == Signal::Logs {
-        log_line::fill(
+        log_parser::fill(
             &mut batch,
             &Bounds { received: RECEIVED, oldest: limits.oldest, head_bytes: validation.head_bytes },
         );

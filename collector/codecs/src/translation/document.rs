@@ -1,12 +1,14 @@
 //! A JSON object that is one record: a document for Elasticsearch, or a line of a file.
 //!
-//! The line of a logger becomes the body as it is, and [`crate::log_line`] reads its level, message and ids. A shipper's
+//! The line of a logger becomes the body as it is, and [`log_parser`] reads its level, message and ids. A shipper's
 //! envelope is opened instead: its message is the body, as if it came from the file, and its other fields are attributes.
 
 use super::{Attributes, COPIES_OF_LINE, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
-use crate::limits::{LINE_NAME_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
-use crate::log_line::time::{self, Window};
+use crate::limits::{RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
 use basics::Timestamp;
+use log_parser::limits::LINE_NAME_BYTES_MAX;
+use log_parser::time;
+use log_parser::time::Window;
 use model::{Zone, json};
 use std::borrow::Cow;
 

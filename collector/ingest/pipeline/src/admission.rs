@@ -22,10 +22,11 @@ use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use codecs::log_line::{self, Bounds, joined};
+use codecs::joined;
 use codecs::otlp::records::{RecordLimits, Validation};
 use codecs::remote_write::{WrittenCounts, v2};
 use live_series::LiveSeries;
+use log_parser::Bounds;
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
@@ -638,7 +639,7 @@ impl Ingest {
     /// Adds to decoded log records what their lines say. The store and drop rules must see the same records.
     pub(crate) fn complete(&self, batch: &mut DecodedRecords, tenant: TenantId, received: Timestamp, head_bytes: u64) {
         if self.signal == Telemetry::Logs {
-            log_line::fill(batch, &Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes });
+            log_parser::fill(batch, &Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes });
         }
     }
 

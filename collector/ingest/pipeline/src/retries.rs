@@ -53,7 +53,7 @@ impl RequestKey {
     /// Hashes a masked request. The tags of its markers are skipped, since they change with each start.
     pub(crate) fn of_masked(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
         let mut hasher = Xxh3::with_seed(entry_kind(signal).into());
-        codecs::mask::without_tags(plain, |piece| hasher.update(piece));
+        mask::without_tags(plain, |piece| hasher.update(piece));
         RequestKey { hash: hasher.digest128(), tenant }
     }
 

@@ -4,7 +4,7 @@
 
 use crate::limits::INCIDENT_MEMBER_BYTES_MAX;
 use basics::ErrorClass;
-use codecs::mask::RequestForm;
+use mask::RequestForm;
 use model::Telemetry;
 use std::io::{self, BufReader, Read, Write};
 

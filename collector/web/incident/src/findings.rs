@@ -7,7 +7,7 @@ use crate::read::IncidentFile;
 use api_core::response::BufferedResponse;
 use api_types::completeness::MISSING;
 use api_types::findings::{Findings, Incident, NewPattern};
-use codecs::mask::MARKER;
+use mask::MARKER;
 use model::{MESSAGE_KEYS, TimeRange};
 use serde_json::{Value, json};
 use service::ApiError;

@@ -8,7 +8,7 @@ use crate::limits::{
 };
 use crate::summary::MaskedCount;
 use basics::Timestamp;
-use codecs::mask::{
+use mask::{
     MARKER, MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request,
     secrets_in_text,
 };

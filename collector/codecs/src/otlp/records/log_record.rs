@@ -2,15 +2,14 @@
 
 use super::decode::Decoder;
 use super::validate::{RecordFindings, Validator};
-use crate::limits::{
-    EXCEPTION_KEYS_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES,
-    LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
-};
-use crate::log_line::{crash, joined};
+use crate::joined;
+use crate::limits::{EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES};
 use crate::otlp::schema::log_record;
 use crate::otlp::severity;
 use crate::otlp::value::{Scalar, find_scalar, merge_value};
 use crate::protobuf::{Fields, Malformed, text};
+use log_parser::crash;
+use log_parser::limits::{EXCEPTION_KEYS_CHARGE_BYTES, LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES};
 use memchr::memmem::Finder;
 use model::limits::ATTRIBUTE_CHARGE_BYTES;
 use model::{DecodedRecords, LineSyntax, Value, ValueKind};
@@ -18,7 +17,7 @@ use std::sync::LazyLock;
 
 static KUBERNETES: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("kubernetes"));
 
-/// Prices what [`crate::log_line::fill`] may add to the records of a request.
+/// Prices what [`log_parser::fill`] may add to the records of a request.
 #[derive(Debug, Default)]
 pub(super) struct LineCharges {
     /// Records so far that may name their origin.

@@ -49,7 +49,7 @@ impl<'a> Metric<'a> {
 }
 
 /// The message that holds the points of a metric, if it has any.
-pub(crate) fn points_of(metric: &[u8]) -> Result<Option<&[u8]>, Malformed> {
+pub fn points_of(metric: &[u8]) -> Result<Option<&[u8]>, Malformed> {
     Ok(Metric::read(metric)?.data.map(|(points, ..)| points))
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Outcome, Transcoder};
 use crate::otlp::schema::log_record;
-use crate::otlp::severity;
+use log_parser::severity;
 
 impl Transcoder<'_, '_> {
     pub(super) fn log_record(&mut self) -> Outcome {

@@ -2,7 +2,7 @@ use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{IngestRequest, IngestSettings};
-use codecs::mask::Preset;
+use mask::Preset;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::Path;
 use wal::Position;

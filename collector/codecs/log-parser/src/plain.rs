@@ -1,0 +1,199 @@
+//! The level of a line of plain text, where it stands in the header that a logger writes before the message.
+//!
+//! A header consists of numbers (dates, times, process ids), time zones, groups in brackets, separators and, after a
+//! time, pairs such as `trace_id=…`. The first word that is none of these must be the level, or the line has none. A word within a sentence is therefore never taken.
+
+use crate::level;
+use crate::limits::{LINE_HEADER_BYTES_MAX, LINE_HEADER_WORDS_MAX};
+use crate::names::Meaning;
+
+/// Passes the fields of a line to `show`.
+pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
+    if let Some(name) = klog_level(line.as_bytes()) {
+        return show(Meaning::Level, name);
+    }
+    let (mut rest, mut previous, mut time, mut has_clock) = (line, "", "", false);
+    for index in 0..LINE_HEADER_WORDS_MAX {
+        let is_after_tab = rest.starts_with('\t');
+        // An indented line continues another one.
+        rest = if index == 0 { rest } else { rest.trim_start_matches([' ', '\t']) };
+        if let Some(request) = rest.strip_prefix('"').filter(|_| has_clock) {
+            access_log(request, time, show);
+            return;
+        }
+        let Some((word, after)) = next_word(rest) else { return };
+        if let Some(group) = word.strip_prefix('[').and_then(|word| word.strip_suffix(']')) {
+            if let Some(name) = level_in_group(group) {
+                let later = if is_upper_case(name) { None } else { level_after_thread(after) };
+                return show(Meaning::Level, later.unwrap_or(name));
+            }
+            time = if has_time_of_day(group) { group } else { time };
+            has_clock |= is_uptime(group);
+        } else if word.starts_with(|first: char| first.is_ascii_digit()) {
+            // zerolog's console omits the seconds.
+            has_clock |= matches!(word.as_bytes(), [.., b':', _, _, b'A' | b'P', b'M']);
+        } else if let Some((key, value)) = word.split_once('=').filter(|_| has_clock) {
+            if matches!(key, "level" | "lvl") && is_level(value) {
+                return show(Meaning::Level, value);
+            }
+        } else if !is_separator(word) {
+            let is_after_group = has_clock && previous.ends_with(']');
+            let label = word.split(':').next().unwrap_or(word);
+            // Monolog writes its channel before the level: `app.ERROR:`.
+            let has_channel = is_after_group && word.ends_with(':');
+            let of_channel = label.rsplit('.').next().filter(|name| has_channel && is_upper_case(name));
+            let name = of_channel.unwrap_or(label);
+            let is_upper_case = is_upper_case(name);
+            let is_labelled = name.len() < word.len() && (is_upper_case || LABELS.contains(&name));
+            let is_set_apart = is_upper_case || is_after_tab && after.starts_with('\t');
+            let is_before_date = index == 0 && is_upper_case && starts_with_date(after.trim_start());
+            if (is_labelled && (index == 0 || has_clock) || is_set_apart && has_clock || is_before_date)
+                && is_level(name)
+            {
+                return show(Meaning::Level, name);
+            }
+            // Python's loggers and the users of an access log stand after a dash, and an IPv6 client comes first.
+            let is_name = previous == "-" && (after.starts_with(" - ") || after.starts_with(" ["));
+            let is_client = index == 0 && after.starts_with(" - ");
+            // PostgreSQL may write `user@database` after its process id.
+            let is_user = is_after_group && word.contains('@');
+            if !(is_name || is_client || is_user || is_zone(word, after) && has_time_of_day(previous)) {
+                return;
+            }
+        }
+        has_clock |= has_time_of_day(word);
+        (rest, previous) = (after, word);
+    }
+}
+
+/// True when the header may have the escape sequences of a terminal.
+pub(crate) fn has_colours(line: &str) -> bool {
+    line.as_bytes().get(..LINE_HEADER_BYTES_MAX).unwrap_or(line.as_bytes()).contains(&0x1b)
+}
+
+/// Appends as much of a line as can be its header, without the sequences that set colours.
+pub(crate) fn push_without_colours(line: &str, out: &mut String) {
+    let (header, _) = line.split_at(line.floor_char_boundary(LINE_HEADER_WORDS_MAX * LINE_HEADER_BYTES_MAX));
+    let mut pieces = header.split('\x1b');
+    out.extend(pieces.next());
+    for piece in pieces {
+        let parameters = piece.strip_prefix('[').unwrap_or(piece);
+        let end = parameters.trim_start_matches(|next: char| next.is_ascii_digit() || next == ';');
+        out.push_str(end.strip_prefix(['m', 'K']).unwrap_or(piece));
+    }
+}
+
+/// Levels that are not in upper case, but count before a colon: those of winston, .NET, Node.js and Go's runtime.
+const LABELS: [&str; 10] = ["error", "Error", "warn", "warning", "info", "fail", "crit", "dbug", "fatal", "panic"];
+
+/// The first word or group in brackets, and the text after it.
+fn next_word(text: &str) -> Option<(&str, &str)> {
+    let mut bytes = text.bytes().take(LINE_HEADER_BYTES_MAX);
+    let length = match text.starts_with('[') {
+        true => bytes.position(|byte| byte == b']')? + 1,
+        false => bytes.position(|byte| byte.is_ascii_whitespace()).unwrap_or(text.len().min(LINE_HEADER_BYTES_MAX)),
+    };
+    text.split_at_checked(length).filter(|_| length > 0)
+}
+
+/// True for punctuation, and for the `E,` that Ruby's logger begins with.
+fn is_separator(word: &str) -> bool {
+    matches!(word.as_bytes(), [b'A'..=b'Z', b',']) || word.bytes().all(|byte| matches!(byte, b'-' | b'|' | b':'))
+}
+
+fn is_upper_case(name: &str) -> bool {
+    !name.bytes().any(|byte| byte.is_ascii_lowercase())
+}
+
+/// True for what may follow a time: `+09:00`, `PM`, or a name such as `UTC` before a group or separator.
+fn is_zone(word: &str, after: &str) -> bool {
+    match word.as_bytes() {
+        [b'+' | b'-', b'0'..=b'9', b'0'..=b'9', ..] | b"AM" | b"PM" | b"UTC" | b"GMT" => true,
+        name => {
+            matches!(name.len(), 3 | 4)
+                && name.iter().all(u8::is_ascii_uppercase)
+                && (after.starts_with(" [") || after.starts_with(" |"))
+        }
+    }
+}
+
+/// True for the seconds since the start that Linkerd's proxy writes: `  12.345678s`.
+fn is_uptime(group: &str) -> bool {
+    let seconds = group.strip_suffix('s').and_then(|seconds| seconds.trim_start().split_once('.'));
+    seconds.is_some_and(|(whole, fraction)| whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()))
+}
+
+fn has_time_of_day(text: &str) -> bool {
+    text.as_bytes().windows(5).any(|five| matches!(five, [b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':']))
+}
+
+fn starts_with_date(text: &str) -> bool {
+    matches!(text.trim_start_matches('[').as_bytes(), [b'2', b'0'..=b'9', _, _, b'-' | b'/', b'0' | b'1', ..])
+}
+
+/// True for the name of a level, except those that more often name a thread or a component.
+fn is_level(name: &str) -> bool {
+    name.starts_with(|first: char| first.is_ascii_alphabetic())
+        && !["http", "success", "exception"].iter().any(|other| other.eq_ignore_ascii_case(name))
+        && (name == "LOG" || !name.eq_ignore_ascii_case("log"))
+        && level::of_text(name).is_some()
+}
+
+/// The level in `[error]`, `[WARN ]` or Apache's `[core:error]`, or after a time: Serilog's `[10:30:00 ERR]`, env_logger's
+/// `[10:30:00Z ERROR shop]` and Celery's `[10:30:00,123: ERROR/MainProcess]`.
+fn level_in_group(group: &str) -> Option<&str> {
+    let group = group.trim();
+    if !has_time_of_day(group) {
+        return group.rsplit(':').next().filter(|name| is_level(name));
+    }
+    let names = group.split(' ').filter(|word| word.starts_with(|first: char| first.is_ascii_uppercase()));
+    let mut names = names.filter_map(|word| word.split('/').next());
+    names
+        .find(|name| is_upper_case(name) && is_level(name))
+        .or_else(|| group.rsplit(' ').next().filter(|name| is_level(name)))
+}
+
+/// The upper-case level that follows a group, maybe after further groups. In `[alert] INFO` the group is a thread.
+fn level_after_thread(mut rest: &str) -> Option<&str> {
+    for _ in 0..LINE_HEADER_WORDS_MAX {
+        let (word, after) = next_word(rest.trim_start_matches(' '))?;
+        let group = word.strip_prefix('[').and_then(|word| word.strip_suffix(']'));
+        let name = group.map_or(word, str::trim);
+        if is_upper_case(name) && is_level(name) {
+            return Some(name);
+        }
+        rest = group.and(Some(after))?;
+    }
+    None
+}
+
+/// The level of `E1225 10:30:00.123456`.
+fn klog_level(line: &[u8]) -> Option<&'static str> {
+    let [letter, b'0' | b'1', b'0'..=b'9', b'0'..=b'3', b'0'..=b'9', b' ', _, _, b':', _, _, b':', ..] = line else {
+        return None;
+    };
+    ["INFO", "WARNING", "ERROR", "FATAL"].into_iter().find(|name| name.as_bytes().first() == Some(letter))
+}
+
+/// Reads the access log of nginx, Envoy or Istio from its request on: `GET / HTTP/1.1" 503 UF …`.
+fn access_log(request: &str, time: &str, show: &mut dyn FnMut(Meaning, &str)) -> Option<()> {
+    let (request, rest) = request.split_once("\" ")?;
+    // Envoy writes dashes for a TCP connection.
+    if !request.contains(" HTTP/") && request != "- - -" {
+        return None;
+    }
+    let mut words = rest.split_ascii_whitespace();
+    show(Meaning::Status, words.next()?);
+    show(Meaning::Time, time);
+    show(Meaning::Request, request);
+    show(Meaning::ResponseFlags, words.next()?);
+    // The default formats have no ids, and operators append the header.
+    for value in words.filter_map(|word| word.rsplit('=').next()).map(|value| value.trim_matches('"')) {
+        if value.len() == TRACEPARENT_BYTES && value.starts_with("00-") {
+            show(Meaning::Traceparent, value);
+        }
+    }
+    Some(())
+}
+
+const TRACEPARENT_BYTES: usize = 55;

@@ -1,0 +1,200 @@
+//! One document goes in by every protocol, nested and flattened, and loses the same values each time.
+
+use crate::fuzz::RECEIVED;
+use crate::{MaskJob, MaskRule, Preset, RequestForm, mask_request};
+use codecs::log_file::{LogFile, Origin};
+use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
+use codecs::translation::RequestBuilder;
+use codecs::{elasticsearch, loki, zipkin};
+use model::{Telemetry, Zone};
+use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
+use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, KeyValueList, any_value};
+use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs};
+use proptest::prelude::*;
+use prost::Message;
+use serde_json::{Value, json};
+use std::sync::LazyLock;
+
+const LOGS: RequestForm = RequestForm::Otlp(Telemetry::Logs);
+
+static RULE: LazyLock<MaskRule> =
+    LazyLock::new(|| MaskRule::new(&[Preset::Tokens, Preset::Passwords], &["address", "user.email"], &[]).unwrap());
+
+const HARMLESS_KEYS: [&str; 7] = ["order", "street", "user", "email", "kind", "api", "addressee"];
+const SECRET_KEYS: [&str; 5] = ["address", "credentials", "password", "api_key", "refreshToken"];
+
+/// A value, and the keys that lead to it.
+#[derive(Debug)]
+struct Leaf {
+    path: Vec<&'static str>,
+    value: String,
+    is_secret: bool,
+}
+
+fn any_leaves() -> impl Strategy<Value = Vec<Leaf>> {
+    let key = prop_oneof![3 => prop::sample::select(&HARMLESS_KEYS[..]), 1 => prop::sample::select(&SECRET_KEYS[..])];
+    let paths = prop::collection::vec(prop::collection::vec(key, 1..5), 1..6);
+    (paths, any::<Option<bool>>()).prop_map(|(paths, names_a_secret)| {
+        let mut leaves: Vec<Leaf> = Vec::new();
+        for path in paths {
+            if leaves.iter().any(|leaf| leaf.path.starts_with(&path) || path.starts_with(&leaf.path)) {
+                continue;
+            }
+            let is_secret = path.iter().any(|key| SECRET_KEYS.contains(key))
+                || path.windows(2).any(|keys| keys == ["user", "email"]);
+            leaves.push(Leaf { path, value: format!("v{}x", leaves.len()), is_secret });
+        }
+        if let Some(is_secret) = names_a_secret {
+            let name = if is_secret { "DB_PASSWORD" } else { "DB_HOST" };
+            leaves.push(Leaf { path: vec!["setting", "name"], value: name.to_owned(), is_secret: false });
+            leaves.push(Leaf { path: vec!["setting", "value"], value: "v9x".to_owned(), is_secret });
+        }
+        leaves
+    })
+}
+
+/// An object that nests the first `depth` keys of each path, and joins the others.
+fn document(leaves: &[Leaf], depth: usize, separator: &str) -> Value {
+    let mut document = json!({});
+    for leaf in leaves {
+        let (nested, joined) = leaf.path.split_at(depth.min(leaf.path.len() - 1));
+        let parent = nested.iter().fold(&mut document, |parent, key| &mut parent[key]);
+        parent[joined.join(separator)] = json!(leaf.value);
+    }
+    document
+}
+
+fn any_value_of(value: &Value) -> AnyValue {
+    let value = match value.as_str() {
+        Some(text) => any_value::Value::StringValue(text.to_owned()),
+        None => any_value::Value::KvlistValue(KeyValueList { values: attributes_of(value) }),
+    };
+    AnyValue { value: Some(value) }
+}
+
+fn attributes_of(object: &Value) -> Vec<KeyValue> {
+    let members = object.as_object().unwrap().iter();
+    members
+        .map(|(key, value)| KeyValue { key: key.clone(), value: Some(any_value_of(value)), ..KeyValue::default() })
+        .collect()
+}
+
+fn otlp(record: LogRecord) -> Vec<u8> {
+    let scope = ScopeLogs { log_records: vec![record], ..ScopeLogs::default() };
+    let resource = ResourceLogs { scope_logs: vec![scope], ..ResourceLogs::default() };
+    ExportLogsServiceRequest { resource_logs: vec![resource] }.encode_to_vec()
+}
+
+fn otlp_body(body: &Value) -> Vec<u8> {
+    otlp(LogRecord { body: Some(any_value_of(body)), ..LogRecord::default() })
+}
+
+fn translated(translate: impl FnOnce(&mut RequestBuilder)) -> Vec<u8> {
+    let mut out = RequestBuilder::new(RECEIVED);
+    translate(&mut out);
+    out.finish()
+}
+
+fn bulk(document: &Value) -> Vec<u8> {
+    let body = format!("{{\"create\":{{}}}}\n{document}\n");
+    translated(|out| drop(elasticsearch::from_bulk(body.as_bytes(), "shop", out).unwrap()))
+}
+
+fn file(line: &str) -> Vec<u8> {
+    translated(|out| {
+        let mut file = LogFile::new(Origin::new("shop.log", None, Vec::new()), Zone::Utc, None, 0);
+        file.push(format!("{line}\n").as_bytes(), out);
+        file.finish(out);
+    })
+}
+
+fn loki_push(labels: &Value, metadata: &Value) -> Vec<u8> {
+    let push = json!({ "streams": [{ "stream": labels, "values": [["1800000000000000001", "paid", metadata]] }] });
+    translated(|out| loki::from_json(push.to_string().as_bytes(), out).unwrap())
+}
+
+fn zipkin_span(key: &str, value: Value) -> Vec<u8> {
+    let spans = json!([{ "traceId": "1".repeat(32), "id": "1".repeat(16), "name": "pay", "timestamp": 1, key: value }]);
+    translated(|out| zipkin::from_json(spans.to_string().as_bytes(), out).unwrap())
+}
+
+/// The first key of each path names an element, with the suffix of a private one.
+fn syslog_message(leaves: &[Leaf], suffix: &str) -> Vec<u8> {
+    let element = |leaf: &Leaf| match &leaf.path[..] {
+        [first, rest @ ..] if !rest.is_empty() => format!("[{first}{suffix} {}=\"{}\"]", rest.join("."), leaf.value),
+        path => format!("[fields{suffix} {}=\"{}\"]", path.concat(), leaf.value),
+    };
+    let frame = format!("<14>1 - web-1 shop - - {} paid", leaves.iter().map(element).collect::<String>());
+    let mut batch = MessageBatch::default();
+    batch.push(frame.as_bytes(), [10, 0, 0, 9].into());
+    translated(|out| batch.translate(&SenderZones::new(SenderZone::Detected(Zone::Utc)), out).unwrap())
+}
+
+/// The name, the form and the request of each way in.
+fn requests(leaves: &[Leaf], depth: usize) -> Vec<(&'static str, RequestForm, Vec<u8>)> {
+    let mixed = document(leaves, depth, ".");
+    let underscored = document(leaves, 0, "_");
+    let pairs: Vec<String> = leaves.iter().map(|leaf| format!("{}={}", leaf.path.join("."), leaf.value)).collect();
+    let logfmt = pairs.join(" ");
+    let mut enveloped = mixed.clone();
+    enveloped["message"] = json!("paid");
+    enveloped["agent"] = json!({ "ephemeral_id": "1" });
+    let annotations = mixed.as_object().unwrap().iter().map(|(key, value)| json!({ key: value }).to_string());
+    let mut annotations: Vec<Value> = annotations.map(|text| json!({ "timestamp": 1, "value": text })).collect();
+    if depth == 0 {
+        annotations = vec![json!({ "timestamp": 1, "value": json!({ "paid": mixed }).to_string() })];
+    }
+    vec![
+        ("attributes", LOGS, otlp(LogRecord { attributes: attributes_of(&mixed), ..LogRecord::default() })),
+        ("map as body", LOGS, otlp_body(&mixed)),
+        ("JSON body", LOGS, otlp_body(&json!(mixed.to_string()))),
+        ("JSON after a prefix", LOGS, otlp_body(&json!(format!("INFO paid {}", document(leaves, 0, "."))))),
+        ("nested JSON after a prefix", LOGS, otlp_body(&json!(format!("INFO paid {mixed}")))),
+        ("JSON in a message", LOGS, otlp_body(&json!(json!({ "msg": format!("got {mixed}") }).to_string()))),
+        (
+            "a dictionary of Python",
+            LOGS,
+            otlp_body(&json!(format!("got {mixed}").replace('"', "'").replace(':', ": "))),
+        ),
+        ("logfmt body", LOGS, otlp_body(&json!(logfmt))),
+        ("_bulk", LOGS, bulk(&mixed)),
+        ("_bulk of a shipper", LOGS, bulk(&enveloped)),
+        ("file of JSON", LOGS, file(&mixed.to_string())),
+        ("file of a shipper", LOGS, file(&enveloped.to_string())),
+        ("file of logfmt", LOGS, file(&logfmt)),
+        ("Loki's labels", RequestForm::Loki, loki_push(&underscored, &json!({}))),
+        ("Loki's metadata", RequestForm::Loki, loki_push(&json!({ "app": "shop" }), &underscored)),
+        ("Loki's nested metadata", RequestForm::Loki, loki_push(&json!({ "app": "shop" }), &mixed)),
+        ("Zipkin's tags", RequestForm::Zipkin, zipkin_span("tags", document(leaves, 0, "."))),
+        ("Zipkin's annotations", RequestForm::Zipkin, zipkin_span("annotations", annotations.into())),
+        ("syslog", LOGS, syslog_message(leaves, "")),
+        ("syslog with private elements", LOGS, syslog_message(leaves, "@32473")),
+    ]
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::cases(128))]
+
+    #[test]
+    fn every_way_in_masks_the_same_values(leaves in any_leaves(), depth in 0..4_usize) {
+        let wanted: Vec<&str> = leaves.iter().filter(|leaf| !leaf.is_secret).map(|leaf| &*leaf.value).collect();
+        for (way, form, request) in requests(&leaves, depth) {
+            let job = MaskJob { form, rules: &[&RULE], left_out: &[], bytes_max: 1 << 16, tagger: None };
+            let masked = mask_request(&request, &job).unwrap().message;
+            let masked = String::from_utf8_lossy(&masked);
+            let kept: Vec<&str> = leaves.iter().map(|leaf| &*leaf.value).filter(|value| masked.contains(value)).collect();
+            prop_assert_eq!(&kept, &wanted, "{}: {:?}", way, masked);
+        }
+    }
+}
+
+#[test]
+fn a_label_of_loki_that_describes_a_secret_is_kept_unless_the_operator_named_it() {
+    let kept = ["pass_rate", "cookie_consent", "secret_name", "auth_token_expires_at", "llm_token_count_prompt"];
+    for key in kept.into_iter().chain(["address_name", "credentials_street", "token_count_password"]) {
+        let request = loki_push(&json!({ "app": "shop" }), &json!({ key: "v1x" }));
+        let job = MaskJob { form: RequestForm::Loki, rules: &[&RULE], left_out: &[], bytes_max: 1 << 16, tagger: None };
+        let masked = mask_request(&request, &job).unwrap().message;
+        assert_eq!(String::from_utf8_lossy(&masked).contains("v1x"), kept.contains(&key), "{key}");
+    }
+}
