@@ -1,9 +1,9 @@
 //! The whole configuration file: the settings of the process, and a section for each service.
 
-use crate::command_line::ConfigArgs;
 use crate::failure::Failure;
-use basics::MIB;
+use basics::{MIB, TenantName};
 use cache_proxy::CacheProxyConfig;
+use clap::Args;
 use collector::CollectorConfig;
 use queue_bridge::QueueBridgeConfig;
 use schemars::JsonSchema;
@@ -216,7 +216,7 @@ impl OutriggerConfig {
                 );
             }
             for (at, tenant) in rule.tenants.iter().enumerate() {
-                if crate::credentials::parse_tenant(tenant).is_none() {
+                if parse_tenant(tenant).is_none() {
                     let key = format!("security.client_certificates[{index}].tenants[{at}]");
                     let allowed = "1 to 64 of a-z, 0-9, _ and -, or \"*\" for every tenant";
                     check.refuse(&[&key], format!("{tenant:?} is not a valid tenant name"), allowed);
@@ -318,6 +318,24 @@ pub(crate) fn load(args: &ConfigArgs) -> Result<Loaded, Failure> {
         Ok(config) => Ok(Loaded { config, source: Source::File(path.to_owned()) }),
         Err(errors) => Err(Failure::of_errors("the configuration", &errors)),
     }
+}
+
+/// Parses a tenant: a name, `_self` included, or `*` for every tenant (`Some(None)`).
+pub(crate) fn parse_tenant(text: &str) -> Option<Option<TenantName>> {
+    let own = TenantName::self_tenant();
+    match text {
+        "*" => Some(None),
+        text if text == own.as_str() => Some(Some(own)),
+        text => text.parse().ok().map(Some),
+    }
+}
+
+/// The option that selects a configuration.
+#[derive(Debug, Args)]
+pub(crate) struct ConfigArgs {
+    /// Path to the configuration file [default: ./outrigger.yaml, if it exists]
+    #[arg(long, short, env = "OUTRIGGER_CONFIG", value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
 }
 
 #[cfg(test)]

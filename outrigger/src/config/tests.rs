@@ -175,7 +175,7 @@ collector:
 
 #[test]
 fn the_schema_describes_every_key_of_the_defaults() {
-    let schema = crate::config_command::schema_text();
+    let schema = crate::commands::config::schema_text();
     let parsed: serde_json::Value = serde_json::from_str(&schema).unwrap();
     for section in ["collector", "data_dir", "memory", "security", "telemetry", "tls"] {
         assert!(parsed["properties"][section].is_object(), "{section}");

@@ -53,7 +53,7 @@ impl<'a> Fields<'a> {
 }
 
 fn configuration() -> Names {
-    let schema: Value = serde_json::from_str(&crate::config_command::schema_text()).unwrap();
+    let schema: Value = serde_json::from_str(&crate::commands::config::schema_text()).unwrap();
     let mut keys = BTreeSet::new();
     Fields { document: &schema, followed: Vec::new(), found: &mut keys }.add("", &schema);
     keys.iter().map(|key| (key.trim_start_matches('.').to_owned(), BTreeSet::new())).collect()

@@ -1,0 +1,139 @@
+//! `outrigger check --since`: asks a running collector when the alerts of rule files would have fired.
+
+use super::Checked;
+use crate::client::api::{ApiClient, decode};
+use crate::client::connection::ConnectionArgs;
+use crate::failure::Failure;
+use crate::output::table::Table;
+use crate::plural::counted;
+use crate::terminal::text::escaped;
+use api_types::backtest::{CheckedRule, RulesCheck};
+use serde_json::{Value, json};
+use service::config::ConfigDuration;
+use service::json::Time;
+use std::time::Duration;
+
+/// The options of a run over stored data.
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct PastArgs {
+    /// Backtest the rules over this much of a running collector's data, such as 30d, and show when each alert would
+    /// have fired. Nothing is sent or stored
+    #[arg(long, conflicts_with_all = ["start", "end"], group = "past")]
+    since: Option<String>,
+    /// Start of the backtest, instead of --since: RFC 3339, or relative such as -2h
+    #[arg(long, allow_hyphen_values = true, group = "past")]
+    start: Option<String>,
+    /// End of the backtest [default: now]
+    #[arg(long, allow_hyphen_values = true, requires = "start")]
+    end: Option<String>,
+    /// Minimum interval between evaluations, such as 10m. A larger step is faster, but can miss short alerts
+    #[arg(long, requires = "past")]
+    step: Option<String>,
+    /// Print the backtest results as JSON, one rule per line
+    #[arg(long, requires = "past")]
+    json: bool,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+impl PastArgs {
+    pub(super) fn is_requested(&self) -> bool {
+        self.since.is_some() || self.start.is_some()
+    }
+
+    /// Prints the result of the check of the files, and then the alerts of each rule.
+    pub(super) async fn run(&self, checked: &Checked) -> Result<(), Failure> {
+        let (files, config) = (&checked.rule_files, checked.config.as_ref());
+        if files.is_empty() {
+            let message = "no rules to backtest; pass rule files, or a configuration that sets collector.rules.files";
+            return Err(Failure::usage(message.to_owned()));
+        }
+        let connection = config.map_or_else(|| self.connection.resolve(), |config| self.connection.resolve_for(config));
+        let rules = config.map(|config| &config.collector.rules);
+        let interval = rules.map_or_else(|| collector::RulesConfig::default().interval.0, |rules| rules.interval.0);
+        let mut live_tenant = rules.map(|rules| &rules.tenant);
+        let client = ApiClient::of(&connection, "/api/v1/rules/check")?;
+        let files: Vec<Value> = files.iter().map(|(name, text)| json!({ "name": name, "text": text })).collect();
+        let mut request = json!({
+            "files": files, "since": self.since, "start": self.start, "end": self.end, "step": self.step,
+            "interval": format!("{}ms", interval.as_millis()),
+        });
+        let text_only = |text: &str| if self.json { Ok(()) } else { crate::terminal::print(text) };
+        text_only(&checked.text)?;
+        let (mut totals, mut took_ms) = ([0; 4], 0.0);
+        let range = loop {
+            let response: RulesCheck<Value> = decode(client.post(&request, "").await?)?;
+            if let Some(live) = live_tenant.take().filter(|live| response.tenant != **live) {
+                crate::terminal::note(&format!(
+                    "warning: this check reads the tenant `{}`, but the running rules read `{live}`; set collector.rules.tenant, \
+                     or check with --tenant {live}",
+                    escaped(&response.tenant)
+                ));
+            }
+            for json in &response.rules {
+                let rule: CheckedRule<'_> = decode(json)?;
+                crate::terminal::print(&if self.json { format!("{json}\n") } else { shown(&rule) })?;
+                let own = [1, rule.evaluations, rule.fired as u64, u64::from(rule.error.is_some())];
+                totals.iter_mut().zip(own).for_each(|(total, own)| *total += own);
+            }
+            took_ms += response.took_ms;
+            // All requests are about the range of the first.
+            (request["since"], request["first"]) = (Value::Null, json!(response.next));
+            (request["start"], request["end"]) = (json!(response.range.start), json!(response.range.end));
+            if response.next.is_none() {
+                break response.range;
+            }
+        };
+        let ([rules, evaluations, fired, failed], start, end) =
+            (totals, time(Some(range.start)), time(Some(range.end)));
+        text_only(&format!(
+            "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
+        ))?;
+        if failed > 0 {
+            return Err(Failure::unavailable(format!(
+                "{failed} of {} could not be evaluated over the whole range",
+                counted(rules, "rule")
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// To the second; a dash for none.
+fn time(time: Option<Time>) -> String {
+    time.map_or("-".to_owned(), |time| format!("{:.19}", time.to_string()).replace('T', " "))
+}
+
+fn duration(seconds: f64) -> ConfigDuration {
+    ConfigDuration(Duration::try_from_secs_f64(seconds).unwrap_or_default())
+}
+
+/// The alerts of one rule, as a table.
+pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
+    let (fired, only_pending, alerts) = (rule.fired, rule.only_pending, &rule.alerts);
+    let (name, group) = (escaped(&rule.name), escaped(&rule.group));
+    let mut out = format!("\n{name} (group {group}): {fired} fired, {only_pending} pending without firing\n");
+    let (step, interval) = (duration(rule.step_seconds), duration(rule.interval_seconds));
+    if step != interval {
+        out += &format!("  note: evaluated every {step} instead of every {interval}, so short alerts may be missing\n");
+    }
+    for selector in rule.unmatched.iter() {
+        out += &format!("  note: {} matched no series in this range\n", escaped(selector));
+    }
+    if let Some(error) = &rule.error {
+        out += &format!("  incomplete: {}\n", escaped(error));
+    }
+    let rows = alerts.iter().map(|alert| {
+        let labels = alert.labels.iter().filter(|(name, _)| *name != "alertname");
+        let labels: Vec<_> = labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), escaped(value))).collect();
+        let summary = Some(escaped(&alert.summary)).filter(|summary| !summary.is_empty());
+        let summary = summary.unwrap_or_else(|| format!("value {}", escaped(&alert.value)));
+        let [pending, fired, ended] = [Some(alert.pending_at), alert.fired_at, alert.ended_at].map(time);
+        [pending, fired, ended, format!("{{{}}} {summary}", labels.join(", "))]
+    });
+    if !alerts.is_empty() {
+        out += &Table::new(rows).header(["pending", "fired", "ended", "alert"]).indent(2).to_string();
+    }
+    let rest = (fired + only_pending).saturating_sub(alerts.len());
+    out + &if rest > 0 { format!("  and {rest} more\n") } else { String::new() }
+}

@@ -1,0 +1,40 @@
+//! Finds scrape targets that are down, and errors in their configuration.
+
+use super::Finding;
+use crate::client::connection::Connection;
+use crate::client::queries::{get, list};
+use crate::plural::counted;
+use crate::terminal::text::escaped;
+use serde_json::Value;
+
+/// Further failing targets are only counted.
+const TARGETS_SHOWN: usize = 10;
+
+pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
+    let Ok(response) = get(connection, "/api/v1/targets", &[], "").await else { return Vec::new() };
+    let text = |value: &Value| escaped(value.as_str().unwrap_or(""));
+    let in_file = |error| Finding::warn(text(error), "correct the file; its last valid contents are in use");
+    let mut found: Vec<Finding> = list(&response["data"], "configErrors").iter().map(in_file).collect();
+    let targets = list(&response["data"], "activeTargets");
+    let failing: Vec<&Value> = targets.iter().filter(|target| target["lastError"] != "").collect();
+    found.extend(failing.iter().take(TARGETS_SHOWN).map(|target| {
+        let what = format!(
+            "{} of job {} is {}",
+            text(&target["scrapeUrl"]),
+            text(&target["scrapePool"]),
+            text(&target["health"])
+        );
+        Finding::warn(what, text(&target["lastError"]))
+    }));
+    if failing.len() > TARGETS_SHOWN {
+        found.push(Finding::warn(
+            format!("{} more with errors", failing.len() - TARGETS_SHOWN),
+            "see the Ingestion page",
+        ));
+    }
+    if !targets.is_empty() {
+        let up = targets.iter().filter(|target| target["health"] == "up").count();
+        found.push(Finding::ok(format!("{up} of {} up", counted(targets.len(), "target"))));
+    }
+    found
+}

@@ -1,0 +1,272 @@
+//! `outrigger findings`: shows what is wrong, where, and since when, without needing a query.
+//!
+//! Each finding ends with the command that shows its records.
+
+use crate::client::api::{ApiClient, decode};
+use crate::client::connection::ConnectionArgs;
+use crate::client::queries::get;
+use crate::client::times::TimesArgs;
+use crate::failure::Failure;
+use crate::output::proxies;
+use crate::output::response::print;
+use crate::output::values::{duration, quoted, second};
+use crate::terminal::note;
+use crate::terminal::text::{escaped, uncoloured};
+use api_types::findings::{Fault, FaultDetail, FaultFigures, Findings, NewPattern, SharedAttribute};
+use service::json::Time;
+use std::time::Duration;
+
+/// Show what is wrong: errors, slowdowns, outages, new log messages and deployments
+#[derive(Debug, clap::Args)]
+pub(crate) struct FindingsArgs {
+    #[command(flatten)]
+    times: TimesArgs,
+    /// Maximum number of findings of each kind
+    #[arg(short = 'n', long)]
+    limit: Option<usize>,
+    /// Close this open incident, because its change is intended
+    #[arg(long, value_name = "ID", conflicts_with_all = ["limit", "json"])]
+    close: Option<String>,
+    /// Print the result as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// `outrigger findings`
+pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
+    if let Some(id) = &args.close {
+        ApiClient::of(&args.connection.resolve(), "/api/v1/findings/close")?
+            .post(&serde_json::json!({ "id": id }), "")
+            .await?;
+        return crate::terminal::print(&format!("closed incident {}\n", escaped(id)));
+    }
+    let mut parameters = args.times.parameters();
+    parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
+    let json = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
+    let typed = args.connection.url.as_deref().map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
+    let response: Findings = decode(&json)?;
+    print(&json, args.json, |_| shown(&response, &typed))?;
+    let is_empty = response.faults.is_empty() && response.patterns.is_empty() && response.releases.is_empty();
+    if is_empty && response.effort.cut_short.reason().is_none() {
+        note(match response.effort.scanned {
+            // The first seconds of a store are not scanned, so zero does not mean that it is empty.
+            0 => "no findings: not enough data in this time range; `outrigger demo` sends sample data",
+            _ => "no findings: nothing got worse, or there is no earlier data to compare with",
+        });
+    }
+    if response.has_more {
+        note("there may be more findings; -n 50 shows up to 50 of each kind");
+    }
+    Ok(())
+}
+
+/// All findings as text. `options` are added to each command.
+fn shown(response: &Findings, options: &str) -> String {
+    let mut text = String::new();
+    let end = response.range.end;
+    let mut paragraph = |lines: Vec<String>| {
+        if !text.is_empty() {
+            text.push('\n');
+        }
+        lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
+    };
+    // The findings of an older incident file have no incidents.
+    let ids = response.incidents.iter().map(|incident| (incident.id.as_str(), Some(incident))).chain([("", None)]);
+    for (id, incident) in ids {
+        let faults =
+            response.faults.iter().filter(|one| one.incident == id).map(|one| (&one.id, fault(one, end, options)));
+        let patterns = response.patterns.iter().filter(|one| one.incident == id);
+        let mut all: Vec<_> = faults.chain(patterns.map(|one| (&one.id, pattern(one, end, options)))).collect();
+        all.sort_by_key(|(id, _)| incident.is_some_and(|incident| incident.finding != **id));
+        for (place, (_, mut lines)) in all.into_iter().enumerate() {
+            if let Some(incident) = incident {
+                if let Some(environment) = &incident.environment {
+                    lines[0].insert_str(0, &format!("[{}] ", escaped(environment)));
+                }
+                let open = format!(
+                    "  open until it recovers; to close it now: outrigger findings --close {}{options}",
+                    quoted(&escaped(id))
+                );
+                let dismissed = incident.is_dismissed.then(|| "  closed without a recovery".to_owned());
+                let related = format!("  part of the incident at {}", escaped(&incident.service));
+                lines.splice(
+                    1..1,
+                    if place > 0 { Some(related) } else { incident.is_open.then_some(open).or(dismissed) },
+                );
+            }
+            paragraph(lines);
+        }
+    }
+    let releases = response.releases.iter().map(|release| {
+        format!("{} {} was deployed at {}", escaped(&release.service), escaped(&release.version), second(release.time))
+    });
+    let releases: Vec<String> = releases.collect();
+    if !releases.is_empty() {
+        paragraph(releases);
+    }
+    text
+}
+
+fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
+    let mut lines = match fault.kind.as_str() {
+        "failure" | "delay" => failure_or_delay(fault),
+        _ => vec![format!("{} {}", escaped(&uncoloured(&fault.title)), times(fault.since, fault.until))],
+    };
+    lines.extend(fault.detail.as_ref().and_then(detail));
+    if let Some(release) = &fault.release {
+        let earlier = passed(release.time, fault.since);
+        lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
+    }
+    if !fault.passed_on_by.is_empty() {
+        lines.push(format!("  also affects {}", names(&fault.passed_on_by)));
+    }
+    lines.extend(in_common(&fault.shared));
+    let start = fault.counted.as_ref().map_or(fault.since, |counted| counted.start);
+    if start.timestamp() != fault.since.timestamp() {
+        lines.push(format!("  counted from {}", second(start)));
+    }
+    lines.push(match fault.detail.as_ref().map(|detail| (detail.kind.as_str(), &detail.q)) {
+        Some(("metric", query)) => format!("  outrigger metrics{options} {}", quoted(&escaped(query))),
+        Some(("sent", query)) => command("traces", query, (start, fault.until), end, options),
+        _ => command("traces", &fault.q, (start, fault.until), end, options),
+    });
+    lines
+}
+
+fn detail(FaultDetail { kind, names: listed, value, before, .. }: &FaultDetail) -> Option<String> {
+    let percent = |share: &f64| format!("{:.0}%", share * 100.0);
+    let wait = |nanos: &f64| format!("{:.2} s", nanos / 1e9);
+    let text = match kind.as_str() {
+        "exception" => format!("new exception {}", names(listed)),
+        "span" => format!("the time is spent in {}", names(listed)),
+        "callees" => format!("it waits longer for {}, whose own spans are as fast as before", names(listed)),
+        "repeats" => format!("a sampled request makes {value} calls of {}, was {before}", names(listed)),
+        "missing_spans" | "missing_lines" => {
+            format!("{} of sampled requests have it, was {}", percent(value), percent(before))
+        }
+        "wait" => format!("sampled messages wait {}, was {}", wait(value), wait(before)),
+        _ => return None,
+    };
+    Some(format!("  {text}"))
+}
+
+fn failure_or_delay(fault: &Fault) -> Vec<String> {
+    let is_failure = fault.kind == "failure";
+    let service = escaped(&fault.service);
+    let caller = fault.caller.as_ref().map(|caller| escaped(&caller.name));
+    let (subject, [has, was]) = match (caller, &fault.calls) {
+        (Some(caller), _) => (format!("{service}: calls from {caller}"), ["have", "were"]),
+        (None, Some(callee)) => (format!("{service}: calls to {}", escaped(&callee.name)), ["have", "were"]),
+        (None, None) => (service, ["has", "was"]),
+    };
+    let state = match (is_failure, fault.until) {
+        (true, None) => format!("{has} been failing"),
+        (true, Some(_)) => "failed".to_owned(),
+        (false, None) => format!("{has} been slow"),
+        (false, Some(_)) => format!("{was} slow"),
+    };
+    let (during, before) = (&fault.during, &fault.before);
+    let slow = duration(fault.slow_from_nano);
+    let share = |of: &FaultFigures| match is_failure {
+        true => format!("{} of {} failed", of.errors, of.spans),
+        false => format!("{} of {} took {slow} or more", of.slow, of.spans),
+    };
+    let only = fault.only.as_ref();
+    let value = only.map_or_else(String::new, |only| format!(" for {}", attribute(&only.field, &only.value)));
+    let bursts = Some(fault.episodes).filter(|count| *count > 1);
+    let bursts = bursts.map_or_else(String::new, |count| format!(", in {count} bursts"));
+    let earlier =
+        if before.spans == 0 { "no earlier data".to_owned() } else { format!("previously {}", share(before)) };
+    let mut lines = vec![
+        format!("{subject} {state}{value} {}{bursts}", times(fault.since, fault.until)),
+        format!(
+            "  {}: {}; {earlier}",
+            if fault.operations.is_empty() { "all".to_owned() } else { names(&fault.operations) },
+            share(during)
+        ),
+    ];
+    if let Some(only) = only {
+        lines.push(format!("  the rest: {}", share(&only.others)));
+    }
+    if let Some(refusal) = proxies::refusal(fault.refusal.as_deref()) {
+        lines.push(format!("  {refusal}"));
+    } else if fault.caller.as_ref().is_some_and(|caller| caller.refused) {
+        lines.push("  refused by a proxy with 503: a circuit breaker is open, or no instance is available".to_owned());
+    }
+    if fault.slow_from_nano.is_some() {
+        let earlier = before.p95_nano.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
+        let median = before.p50_nano.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
+        lines.push(format!("  p95 {}{earlier}; p50 {}{median}", duration(during.p95_nano), duration(during.p50_nano)));
+    }
+    lines
+}
+
+fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
+    let mut lines = vec![
+        format!("{}: {}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
+        format!(
+            "  logged {} {}; previously {}",
+            how_often(pattern.records),
+            times(pattern.since, pattern.until),
+            how_often(pattern.before)
+        ),
+    ];
+    lines.extend(in_common(&pattern.shared));
+    lines.push(command(
+        "logs",
+        &pattern.q,
+        (pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start), pattern.until),
+        end,
+        options,
+    ));
+    lines
+}
+
+fn in_common(shared: &[SharedAttribute]) -> Option<String> {
+    let shared: Vec<String> = shared.iter().map(|one| attribute(&one.field, &one.value)).collect();
+    (!shared.is_empty()).then(|| format!("  common attributes: {}", shared.join(", ")))
+}
+
+fn attribute(field: &str, value: &str) -> String {
+    format!("{}={}", escaped(field), escaped(value))
+}
+
+/// The command that shows the records of a finding.
+fn command(name: &str, query: &str, (start, until): (Time, Option<Time>), end: Time, options: &str) -> String {
+    // The end of a range is exclusive.
+    let end = until.map_or(end.timestamp(), |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
+    format!("  outrigger {name} --start {start} --end {end}{options} {}", quoted(&escaped(query)))
+}
+
+fn times(since: Time, until: Option<Time>) -> String {
+    match until {
+        Some(until) => format!("from {} to {}", second(since), second(until)),
+        None => format!("since {}", second(since)),
+    }
+}
+
+fn how_often(count: u64) -> String {
+    match count {
+        0 => "never".to_owned(),
+        1 => "once".to_owned(),
+        _ => format!("{count} times"),
+    }
+}
+
+fn names(values: &[Box<str>]) -> String {
+    let names: Vec<String> = values.iter().map(|name| escaped(name)).collect();
+    names.join(", ")
+}
+
+/// The duration between two times.
+fn passed(from: Time, to: Time) -> String {
+    match to.timestamp().since(from.timestamp()).as_secs() {
+        seconds @ 0..120 => format!("{seconds}s"),
+        seconds => format!("{}m", seconds / 60),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,201 @@
+//! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the web UI on it.
+
+use crate::client::api::{ApiClient, encoded};
+use crate::client::connection::ConnectionArgs;
+use crate::config::OutriggerConfig;
+use crate::failure::Failure;
+use crate::output::table::Table;
+use crate::plural::counted;
+use crate::server::credentials::Credentials;
+use crate::server::start;
+use crate::signals::Signals;
+use collector::{CollectorError, IncidentSummary, OpenIncident, read_incident};
+use http_body_util::BodyExt;
+use service::clock::random_u64;
+use service::escape::escaped;
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::io::Write;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The memory budget of an open file: room for the largest one, and for queries. Only what is needed is allocated.
+const BUDGET_BYTES: u64 = 16 << 30;
+const STOP_DEADLINE: Duration = Duration::from_millis(200);
+/// How long a download may make no progress.
+const STALL_DEADLINE: Duration = Duration::from_secs(60);
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum IncidentCommand {
+    /// Save the logs, traces, metrics and findings of a time range to a file, with secrets masked
+    Save(Box<SaveArgs>),
+    /// Serve an incident file in the web UI and the API, offline and read-only
+    Open {
+        /// Path to the incident file
+        file: PathBuf,
+        /// Port to listen on at 127.0.0.1 [default: any free port]
+        #[arg(long)]
+        port: Option<u16>,
+    },
+    /// Verify an incident file and summarise what it contains, what was masked and what is missing
+    Show {
+        /// Path to the incident file
+        file: PathBuf,
+        /// Print the summary as JSON
+        #[arg(long)]
+        json: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct SaveArgs {
+    /// The file to write, such as orders.incident
+    file: PathBuf,
+    /// Start of the time range: 30m, 12:00 or RFC 3339 [default: one hour before the end]
+    #[arg(long, visible_alias = "start", allow_hyphen_values = true)]
+    since: Option<String>,
+    /// End of the time range (exclusive) [default: now]
+    #[arg(long, visible_alias = "end", allow_hyphen_values = true)]
+    until: Option<String>,
+    /// Time zone for times without an offset, such as Asia/Seoul or +09:00 [default: UTC]
+    #[arg(long, allow_hyphen_values = true)]
+    tz: Option<String>,
+    /// One-line description of the incident
+    #[arg(long)]
+    about: Option<String>,
+    /// Fields to mask besides secrets, such as user.email,client.address
+    #[arg(long, value_name = "FIELD,...")]
+    mask: Vec<String>,
+    /// Do not mask tokens, passwords, card numbers and resident registration numbers
+    #[arg(long)]
+    keep_secrets: bool,
+    /// Page of the web UI to open first, such as '/ui/logs?q=level:error' [default: Services]
+    #[arg(long)]
+    view: Option<String>,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// `outrigger incident`
+pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
+    match command {
+        IncidentCommand::Save(args) => save(*args).await,
+        IncidentCommand::Open { file, port } => open(&file, port.unwrap_or(0)).await,
+        IncidentCommand::Show { file, json: false } => crate::terminal::print(&described(&summary_of(&file)?, None)),
+        IncidentCommand::Show { file, json: true } => {
+            crate::output::response::print(&serde_json::json!(summary_of(&file)?), true, |_| String::new())
+        }
+    }
+}
+
+async fn save(args: SaveArgs) -> Result<(), Failure> {
+    let SaveArgs { file, since, until, tz, about, mask, keep_secrets, view, connection } = args;
+    let exists = || Failure::usage(format!("{} already exists; remove it, or choose another name", file.display()));
+    if file.exists() {
+        return Err(exists());
+    }
+    let parameters = [
+        ("start", since),
+        ("end", until),
+        ("tz", tz),
+        ("about", about),
+        ("view", view),
+        ("mask", Some(mask.join(","))),
+        ("keep_secrets", Some(keep_secrets.to_string())),
+    ];
+    let parameters = parameters.iter().filter_map(|(name, value)| Some(format!("{name}={}", encoded(value.as_ref()?))));
+    let path = format!("/api/v1/incident/file?{}", parameters.collect::<Vec<_>>().join("&"));
+    let mut body = ApiClient::of(&connection.resolve(), &path)?.start_get("").await?.into_body();
+
+    // The file gets its name only once it is complete and verified.
+    let mut signals = Signals::listen()?;
+    let partial = Temporary(file.with_added_extension(format!("{:x}.partial", random_u64())));
+    let cannot_write = |error| Failure::unavailable(format!("cannot write {}: {error}", file.display()));
+    let broke_off = |cause: String| Failure::unavailable(format!("the download was interrupted: {cause}"));
+    let mut out = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).map_err(cannot_write)?;
+    while let Some(frame) = tokio::select! {
+        frame = tokio::time::timeout(STALL_DEADLINE, body.frame()) => frame.map_err(|error| broke_off(error.to_string()))?,
+        signal = signals.next() => return Err(broke_off(signal.to_owned())),
+    } {
+        let data = frame.map_err(|error| broke_off(error.to_string()))?.into_data().unwrap_or_default();
+        out.write_all(&data).map_err(cannot_write)?;
+    }
+    let bytes = out.sync_all().and_then(|()| out.metadata()).map_err(cannot_write)?.len();
+    let summary = summary_of(&partial.0)?;
+    // Unlike a rename, a link never replaces a file that has appeared meanwhile. Some file systems have no links.
+    match std::fs::hard_link(&partial.0, &file) {
+        Ok(()) => {}
+        Err(_) if file.symlink_metadata().is_ok() => return Err(exists()),
+        Err(_) => std::fs::rename(&partial.0, &file).map_err(cannot_write)?,
+    }
+    crate::terminal::print(&described(&summary, Some(("saved", &format!("{}, {bytes} bytes", file.display())))))
+}
+
+async fn open(path: &Path, port: u16) -> Result<(), Failure> {
+    let mut signals = Signals::listen()?;
+    let input = input_of(path)?;
+    let data_dir = std::env::temp_dir().join(format!("outrigger-incident-{:x}", random_u64()));
+    let cannot_create = |error| Failure::unavailable(format!("cannot create {}: {error}", data_dir.display()));
+    DirBuilder::new().mode(0o700).create(&data_dir).map_err(cannot_create)?;
+    let empty_stores = Temporary(data_dir.clone());
+    let config = OutriggerConfig { data_dir, ..OutriggerConfig::default() };
+    let context = start::context(&config, &Credentials::open(&config)?, BUDGET_BYTES);
+    let incident = OpenIncident::load(input, port, &context).map_err(|error| match error {
+        CollectorError::Incident(error) => unreadable(path, &error),
+        other => Failure::of(other.class(), &other),
+    })?;
+    drop(empty_stores);
+    let (summary, address) = (&incident.file.summary, incident.address);
+    let url = format!("http://{address}{}", summary.view);
+    crate::terminal::print(&format!("{}Press Ctrl-C to stop.\n", described(summary, Some(("open", &url)))))?;
+    signals.next().await;
+    incident.stop(STOP_DEADLINE).await;
+    Ok(())
+}
+
+fn input_of(path: &Path) -> Result<File, Failure> {
+    File::open(path).map_err(|error| Failure::usage(format!("cannot read {}: {error}", path.display())))
+}
+
+fn unreadable(path: &Path, error: &impl ToString) -> Failure {
+    Failure::corrupt(format!("cannot read {}: {}", path.display(), escaped(&error.to_string())))
+}
+
+fn summary_of(path: &Path) -> Result<IncidentSummary, Failure> {
+    read_incident(input_of(path)?, &mut |_| {}).map(|file| file.summary).map_err(|error| unreadable(path, &error))
+}
+
+fn described(summary: &IncidentSummary, last_row: Option<(&str, &String)>) -> String {
+    let IncidentSummary { about, start, end, logs, spans, series, samples, alerts, masked, lacks, .. } = summary;
+    let masked = masked.iter().map(|rule| match rule.kind.as_str() {
+        "values" => format!("their values elsewhere ({})", rule.count),
+        "field" => format!("field {} ({})", rule.name, rule.count),
+        _ => format!("{} ({})", rule.name, rule.count),
+    });
+    let masked = masked.reduce(|all, next| format!("{all}, {next}")).unwrap_or_else(|| "nothing".to_owned());
+    let content = format!(
+        "{}, {}, {} of {series} series, findings",
+        counted(logs, "log record"),
+        counted(spans, "span"),
+        counted(samples, "sample")
+    );
+    let lines = [("about", about), ("time", &format!("{start} to {end}")), ("content", &content), ("masked", &masked)];
+    let alerts = alerts.iter().map(|alert| {
+        let name = alert.labels.get("alertname").map_or("", String::as_str);
+        format!("{name}, {} to {}", alert.since, alert.until.as_deref().unwrap_or("the end"))
+    });
+    let alerts: Vec<String> = alerts.collect();
+    let lines = lines.into_iter().chain(alerts.iter().map(|alert| ("alert", alert)));
+    let lines = lines.chain(lacks.iter().map(|lack| ("missing", lack))).filter(|(_, text)| !text.is_empty());
+    Table::new(lines.chain(last_row).map(|(name, text)| [name, text.as_str()])).to_string()
+}
+
+/// A file or directory that is removed when this is dropped.
+struct Temporary(PathBuf);
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let removed = std::fs::remove_file(&self.0).or_else(|_| std::fs::remove_dir_all(&self.0));
+        basics::ignore_error(removed, "it was renamed, or holds nothing that is needed");
+    }
+}

@@ -1,0 +1,33 @@
+//! `outrigger mark`: notes that something happened, such as a deployment. It is drawn on every chart.
+
+use crate::client::api::ApiClient;
+use crate::client::connection::ConnectionArgs;
+use crate::failure::Failure;
+use serde_json::json;
+
+/// Mark a moment on all charts: outrigger mark 'checkout 1.8.2'
+#[derive(Debug, clap::Args)]
+pub(crate) struct MarkArgs {
+    /// Text of the annotation, such as 'checkout 1.8.2'
+    text: String,
+    /// Service that the annotation applies to
+    #[arg(long)]
+    service: Option<String>,
+    /// Time of the event, such as 2026-12-24T18:00:00Z [default: now]
+    #[arg(long)]
+    time: Option<String>,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// `outrigger mark`
+pub(crate) async fn run(args: MarkArgs) -> Result<(), Failure> {
+    let mut body = json!({ "text": args.text });
+    for (key, value) in [("service", args.service), ("time", args.time)] {
+        if let Some(value) = value {
+            body[key] = json!(value);
+        }
+    }
+    ApiClient::of(&args.connection.resolve(), "/api/v1/marks")?.post(&body, "").await?;
+    crate::terminal::print("marked\n")
+}

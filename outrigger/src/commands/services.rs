@@ -1,0 +1,141 @@
+//! `outrigger services`: shows the requests, errors and latency of services, of their operations, or of their calls.
+
+use crate::client::api::{decode, encoded};
+use crate::client::connection::ConnectionArgs;
+use crate::client::queries::{get, why_nothing};
+use crate::client::times::TimesArgs;
+use crate::failure::Failure;
+use crate::output::proxies;
+use crate::output::response::print;
+use crate::output::table::table;
+use crate::output::values::{duration, quoted, text};
+use crate::terminal::note;
+use api_types::no_results::Nothing;
+use api_types::services::{
+    GraphEdge, OperationFigures, Operations, RequestFigures, ServiceFigures, ServiceGraph, Services,
+};
+
+/// Show requests, errors and latency of each service.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ServicesArgs {
+    /// Show the operations of this service
+    service: Option<String>,
+    /// Show calls between services, including databases, caches and queues
+    #[arg(long, conflicts_with = "service")]
+    calls: bool,
+    #[command(flatten)]
+    times: TimesArgs,
+    /// Print the response as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// `outrigger services`
+pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
+    let path = match &args.service {
+        Some(service) => format!("/api/v1/services/{}/operations", encoded(service)),
+        None if args.calls => "/api/v1/services/graph".to_owned(),
+        None => "/api/v1/services".to_owned(),
+    };
+    let connection = args.connection.resolve();
+    let json = get(&connection, &path, &args.times.parameters(), "").await?;
+    let (names, rows, effort): (&[&str], Vec<FiguresRow>, _) = if args.service.is_some() {
+        let Operations { operations, effort, .. } = decode(&json)?;
+        (&["name", "kind"], operations.into_iter().map(operation_row).collect(), effort)
+    } else if args.calls {
+        let ServiceGraph { edges, effort, .. } = decode(&json)?;
+        (&["from", "to"], edges.into_iter().map(call_row).collect(), effort)
+    } else {
+        let Services { services, effort, .. } = decode(&json)?;
+        (&["service"], services.into_iter().map(service_row).collect(), effort)
+    };
+    print(&json, args.json, |_| figures_table(names, &rows) + &proxy_lines(&rows))?;
+    if rows.is_empty() && effort.cut_short.reason().is_none() {
+        if let Some(service) = &args.service {
+            let query = format!("service=\"{}\"", service.replace('\\', r"\\").replace('"', r#"\""#));
+            let found = why_nothing(&connection, &args.times, &query).await?;
+            if let Some(hint) = near_services(found.as_ref()) {
+                note(&hint);
+                return Ok(());
+            }
+        }
+        note(match args.service {
+            Some(_) => "no spans from that service in this time range; list active services with `outrigger services`",
+            None if args.calls => "no calls between services in this time range",
+            None => "no spans in this time range; see docs/sending-data.md for how to send them",
+        });
+    }
+    Ok(())
+}
+
+/// A line for each service or call that has a proxy.
+fn proxy_lines(rows: &[FiguresRow]) -> String {
+    let line =
+        |row: &FiguresRow| Some(format!("  {}: {}\n", row.proxy_name, proxies::summary(row.figures.proxy.as_ref()?)));
+    let lines: String = rows.iter().filter_map(line).collect();
+    if lines.is_empty() { lines } else { format!("\nsidecars and gateways\n{lines}") }
+}
+
+/// The services whose names are similar to one that sent nothing, if there are any.
+fn near_services(nothing: Option<&Nothing>) -> Option<String> {
+    // A suggestion with a star is a pattern, not a service name.
+    let near = nothing?.near.iter().map(|near| text(&near.found)).filter(|name| !name.starts_with('*'));
+    let near: Vec<String> = near.collect();
+    let first = near.first()?;
+    Some(format!(
+        "no spans from that service in this time range; similar names: {}; try: outrigger services {}",
+        near.join(", "),
+        quoted(first)
+    ))
+}
+
+const FIGURES: [&str; 6] = ["requests", "req/s", "errors", "p50", "p95", "p99"];
+
+/// A service, an operation or a call.
+struct FiguresRow {
+    /// The cells before the figures.
+    names: Vec<String>,
+    /// Its name in the list of proxies.
+    proxy_name: String,
+    figures: RequestFigures,
+}
+
+fn service_row(service: ServiceFigures<'_>) -> FiguresRow {
+    let name = text(&service.service);
+    FiguresRow { names: vec![name.clone()], proxy_name: name, figures: service.requests }
+}
+
+fn operation_row(operation: OperationFigures<'_>) -> FiguresRow {
+    FiguresRow { names: vec![text(&operation.name), text(&operation.kind)], ..service_row(operation.figures) }
+}
+
+fn call_row(edge: GraphEdge<'_>) -> FiguresRow {
+    let names = vec![text(&edge.from), text(&edge.to)];
+    FiguresRow { proxy_name: names.join(" to "), names, figures: edge.requests }
+}
+
+/// The given columns, followed by the columns of figures.
+fn figures_table(names: &[&str], rows: &[FiguresRow]) -> String {
+    let cells = |FiguresRow { names, figures, .. }: &FiguresRow| {
+        let rate = figures.rate_per_s.map_or_else(|| "-".to_owned(), |rate| format!("{rate:.2}"));
+        let counts = [figures.requests.to_string(), rate, errors(figures)];
+        let percentiles = [figures.p50_nano, figures.p95_nano, figures.p99_nano].map(duration);
+        names.iter().cloned().chain(counts).chain(percentiles).collect()
+    };
+    table(&[names, &FIGURES].concat(), names.len()..names.len() + FIGURES.len(), rows.iter().map(cells))
+}
+
+/// How many failed, and their share.
+fn errors(figures: &RequestFigures) -> String {
+    let RequestFigures { errors, requests, .. } = *figures;
+    if errors == 0 || requests == 0 {
+        return errors.to_string();
+    }
+    // Counts of spans are far below 2^53.
+    format!("{errors} ({:.1}%)", errors as f64 * 100.0 / requests as f64)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,112 @@
+//! `outrigger statements`: lists database statements by their total time, or shows one with its callers.
+
+use crate::client::api::{LIMIT_MAX, decode};
+use crate::client::connection::ConnectionArgs;
+use crate::client::queries::get;
+use crate::client::times::TimesArgs;
+use crate::failure::Failure;
+use crate::output::response::print;
+use crate::output::table::Table;
+use crate::output::values::{SHOWN_ID_LENGTH, duration, quoted};
+use crate::terminal::text::escaped;
+use crate::terminal::{columns, note};
+use api_types::statements::{Statement, Statements};
+
+/// The options of `outrigger statements`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct StatementsArgs {
+    /// Show the statement with this id, with its callers
+    id: Option<String>,
+    /// Show only the statements that this service ran
+    #[arg(long)]
+    service: Option<String>,
+    /// Show only the statements at this database, such as postgresql/shop
+    #[arg(long)]
+    database: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
+    /// Maximum number of statements, up to 500
+    #[arg(short = 'n', long, default_value_t = 20)]
+    limit: usize,
+    /// Print the response as JSON
+    #[arg(long, conflicts_with = "id")]
+    json: bool,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+/// `outrigger statements`
+pub(crate) async fn run(args: StatementsArgs) -> Result<(), Failure> {
+    let mut parameters = args.times.parameters();
+    parameters.push(("limit", args.id.as_ref().map_or(args.limit, |_| LIMIT_MAX).to_string()));
+    parameters.extend(args.service.map(|service| ("service", service)));
+    parameters.extend(args.database.map(|database| ("database", database)));
+    let json = get(&args.connection.resolve(), "/api/v1/statements", &parameters, "").await?;
+    let Statements { statements, total, is_sampled, .. } = decode(&json)?;
+    if let Some(id) = &args.id {
+        let message =
+            format!("no statement with the id {id:?} in this time range; list them with `outrigger statements`");
+        let statement = statements.iter().find(|one| one.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
+        return print(&json, false, |_| details(statement, if is_sampled { "sampled requests" } else { "requests" }));
+    }
+    print(&json, args.json, |_| table(&statements))?;
+    if statements.is_empty() {
+        note("no database statements in this time range; spans need the attribute db.query.text or db.statement");
+    } else if total > statements.len() {
+        note(&format!("showing {} of {total} statements; raise --limit to see more", statements.len()));
+    }
+    Ok(())
+}
+
+fn table(statements: &[Statement]) -> String {
+    if statements.is_empty() {
+        return String::new();
+    }
+    let rows = statements.iter().map(|one| {
+        let most = one
+            .callers
+            .iter()
+            .map(|caller| caller.calls_p50)
+            .max()
+            .map_or_else(|| "-".to_owned(), |calls| calls.to_string());
+        [
+            one.id.chars().take(SHOWN_ID_LENGTH).collect(),
+            duration(i64::try_from(one.total_nano).ok()),
+            one.calls.to_string(),
+            duration(one.p95_nano),
+            one.errors.to_string(),
+            if one.is_n_plus_one { format!("N+1 {most}") } else { most },
+            one.database.to_string(),
+            one.text.to_string(),
+        ]
+    });
+    let header = ["id", "total", "calls", "p95", "errors", "per request", "database", "statement"];
+    Table::new(rows).header(header).align_right(1..6).fit(columns()).to_string()
+}
+
+fn details(one: &Statement, requests: &str) -> String {
+    let (total, p95) = (duration(i64::try_from(one.total_nano).ok()), duration(one.p95_nano));
+    let services: Vec<&str> = one.services.iter().map(|caller| &*caller.service).collect();
+    let facts = [
+        ("database", one.database.to_string()),
+        ("services", services.join(", ")),
+        ("calls", format!("{} ({} failed)", one.calls, one.errors)),
+        ("time", format!("{total} in total, p50 {}, p95 {p95}", duration(one.p50_nano))),
+    ];
+    let mut text =
+        format!("{}\n{}\n", escaped(&one.text), Table::new(facts.iter().map(|(name, value)| [*name, value])).indent(2));
+    let callers = one.callers.iter().map(|caller| {
+        let [count, p50, p90] = [caller.requests, caller.calls_p50, caller.calls_p90].map(|number| number.to_string());
+        let mark = if caller.is_n_plus_one { "N+1" } else { "" };
+        [caller.service.to_string(), caller.operation.to_string(), count, p50, p90, mark.to_owned()]
+    });
+    if !one.callers.is_empty() {
+        let header = ["service", "operation", requests, "calls at p50", "at p90", ""];
+        text += &format!("{}\n", Table::new(callers).header(header).align_right(2..5));
+    }
+    if one.has_more_callers {
+        text += "more operations run it; to see those of one service, use --service\n";
+    }
+    text.extend(one.trace_id.iter().map(|id| format!("outrigger trace {}\n", escaped(id))));
+    format!("{text}outrigger traces {}\n", quoted(&escaped(&one.q)))
+}

@@ -1,0 +1,141 @@
+//! Renders a record for a terminal: time, level, service, text. Each record takes one line, and longer ones wrap under
+//! their text so that nothing is hidden.
+//!
+//! All text from senders is escaped first: no byte of a record can move the cursor, change colours, reorder text or
+//! forge a line.
+
+use crate::terminal::text::{escaped, fitted, push, uncoloured, width};
+use serde_json::Value;
+use unicode_width::UnicodeWidthChar;
+
+/// Longer service names are truncated; the JSON form has them in full.
+const SERVICE_COLUMNS_MAX: usize = 20;
+/// `2026-11-24T10:30:00.123Z`
+const TIME_COLUMNS: usize = 24;
+const LEVEL_COLUMNS: usize = 5;
+/// The text column is never squeezed below this.
+const TEXT_COLUMNS_MIN: usize = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Palette {
+    Plain,
+    Ansi,
+}
+
+/// A way to show records.
+pub(crate) struct View {
+    pub(crate) palette: Palette,
+    /// The width of the terminal; `None` when the output is not a terminal, and each record is then one line.
+    pub(crate) columns: Option<usize>,
+    /// Shows a structured body whole, instead of its message.
+    pub(crate) shows_bodies: bool,
+}
+
+impl View {
+    /// Appends a record and a newline.
+    pub(crate) fn render(&self, record: &Value, out: &mut String) {
+        let time = fitted(&milliseconds(text_of(record, "time")), TIME_COLUMNS);
+        let level = text_of(record, "level");
+        let service = text_of(record, "service");
+        self.painted(out, "2", &time);
+        out.push(' ');
+        self.painted(out, level_color(level), &fitted(&level.to_uppercase(), LEVEL_COLUMNS));
+        out.push(' ');
+        let service_columns = if service.is_empty() { 1 } else { width(&escaped(service)).min(SERVICE_COLUMNS_MAX) };
+        self.painted(out, "36", &fitted(if service.is_empty() { "-" } else { service }, service_columns));
+        out.push(' ');
+        let indent = TIME_COLUMNS + LEVEL_COLUMNS + service_columns + 3;
+        let own_message = record.get("message").filter(|_| !self.shows_bodies);
+        self.wrapped(&message(record, own_message), indent, out);
+        out.push('\n');
+    }
+
+    fn painted(&self, out: &mut String, color: &str, text: &str) {
+        match self.palette {
+            Palette::Ansi if !color.is_empty() => push(out, format_args!("\x1b[{color}m{text}\x1b[0m")),
+            Palette::Ansi | Palette::Plain => out.push_str(text),
+        }
+    }
+
+    fn wrapped(&self, text: &str, indent: usize, out: &mut String) {
+        let Some(columns) = self.columns else {
+            out.push_str(text);
+            return;
+        };
+        let available = columns.saturating_sub(indent).max(TEXT_COLUMNS_MIN);
+        let mut used = 0;
+        for character in text.chars() {
+            let character_columns = character.width().unwrap_or(0);
+            if used + character_columns > available {
+                push(out, format_args!("\n{:indent$}", ""));
+                used = 0;
+            }
+            used += character_columns;
+            out.push(character);
+        }
+    }
+}
+
+/// The message or else the body, followed by the trace and the record's own attributes. A span shows its name instead of a body, with its
+/// duration and why it failed.
+fn message(record: &Value, own_message: Option<&Value>) -> String {
+    let mut text =
+        match own_message.or_else(|| record.get("body")).or_else(|| record.get("name")).unwrap_or(&Value::Null) {
+            Value::String(body) => escaped(&uncoloured(body)),
+            Value::Null => String::new(),
+            other => escaped(&other.to_string()),
+        };
+    for key in ["duration", "status", "status_message"] {
+        let own_text = text_of(record, key);
+        if !own_text.is_empty() {
+            push(&mut text, format_args!(" {key}={}", escaped(&quoted(own_text))));
+        }
+    }
+    if let Some(Value::Object(attributes)) = record.get("attributes") {
+        // Fluent Bit's metadata describes the resource, which is not shown either.
+        let is_of_resource = |key: &str| key == "kubernetes" && record["resource"]["k8s.pod.name"].is_string();
+        for (key, value) in attributes.iter().filter(|(key, _)| !is_of_resource(key)) {
+            let shown = match value {
+                Value::String(value) => uncoloured(value),
+                other => other.to_string(),
+            };
+            push(&mut text, format_args!(" {}={}", escaped(key), escaped(&quoted(&shown))));
+        }
+    }
+    let trace = text_of(record, "trace_id");
+    if !trace.is_empty() {
+        push(&mut text, format_args!(" trace_id={}", escaped(trace)));
+    }
+    text
+}
+
+/// Quotes a value that would otherwise read as several words.
+fn quoted(text: &str) -> String {
+    if text.is_empty() || text.contains([' ', '"', '=']) { format!("{text:?}") } else { text.to_owned() }
+}
+
+/// Truncates or pads an RFC 3339 time in UTC to milliseconds.
+fn milliseconds(time: &str) -> String {
+    let Some(time) = time.strip_suffix('Z') else { return time.to_owned() };
+    let (seconds, fraction) = time.split_once('.').unwrap_or((time, ""));
+    let fraction: String = fraction.chars().chain("000".chars()).take(3).collect();
+    format!("{seconds}.{fraction}Z")
+}
+
+fn level_color(level: &str) -> &'static str {
+    match level {
+        "fatal" => "1;31",
+        "error" => "31",
+        "warn" => "33",
+        "info" => "32",
+        "debug" | "trace" => "2",
+        _ => "",
+    }
+}
+
+fn text_of<'a>(record: &'a Value, key: &str) -> &'a str {
+    record.get(key).and_then(Value::as_str).unwrap_or("")
+}
+
+#[cfg(test)]
+mod tests;
