@@ -87,6 +87,7 @@ pub struct ExceptionGroup {
     pub spans_query: Option<String>,
     /// How unlikely its first occurrence is so late by chance, as a logarithm.
     pub surprise: f64,
+    /// A log record at the level error or above has it.
     pub is_logged_error: bool,
     /// The names of the failed spans that have it, if they were [`Noted`].
     pub failed_operations: Vec<Box<str>>,

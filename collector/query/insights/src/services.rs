@@ -240,6 +240,7 @@ impl Requests {
         self.durations.absorb(&other.durations);
     }
 
+    /// The counts and percentiles so far.
     pub fn figures(&self) -> Figures {
         let [p50_nanos, p95_nanos, p99_nanos] = self.durations.percentiles([50, 95, 99]);
         Figures {

@@ -39,17 +39,24 @@ pub enum Wanted<'a> {
 /// Which spans are counted.
 #[derive(Debug, Clone, Copy)]
 pub struct Selection<'a> {
+    /// The stored spans.
     pub snapshot: &'a Snapshot,
+    /// The condition that they must meet.
     pub filter: &'a Filter,
+    /// The time range.
     pub range: TimeRange,
 }
 
 /// The counts, and what it took to get them.
 #[derive(Debug)]
 pub struct Traffic {
+    /// The counts of the selected spans.
     pub counts: Counts,
+    /// How many spans were scanned.
     pub scanned: u64,
+    /// Why some were not.
     pub cut_short: Option<CutShort>,
+    /// What it took.
     pub work: Work,
     /// Holds the memory of the counts.
     memory: Reservation,
@@ -59,8 +66,11 @@ pub struct Traffic {
 #[derive(Debug)]
 pub struct Counts {
     classifier: Classifier,
+    /// The totals of each class.
     pub totals: Totals,
+    /// The time series of each class.
     pub courses: Courses,
+    /// The links between spans.
     pub calls: Calls,
 }
 
@@ -403,12 +413,15 @@ impl Accumulator for Reader<'_> {
 /// The senders of the batches and parts that have records in a range, whatever a filter selects of them.
 #[derive(Debug, Default)]
 pub struct Senders {
+    /// The labels of their services.
     pub names: ServiceNames,
     pub(crate) has_proxies: bool,
+    /// Their services.
     pub ids: HashSet<model::ServiceId>,
 }
 
 impl Senders {
+    /// Collects the senders from the streams of a range.
     pub fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
         let mut senders = Senders::default();
         for_each_stream(snapshot, range, guard, &mut |stream| {

@@ -12,6 +12,7 @@ use testkit::spans::{failed, of_kind, span, span_batch_of, with};
 
 /// A second in nanoseconds.
 pub const SECOND: i64 = 1_000_000_000;
+/// A millisecond in nanoseconds.
 pub const MILLISECOND: i64 = 1_000_000;
 /// The time of the first trace, an hour before [`NOW`].
 pub const START: i64 = NOW.0 - 3_600 * SECOND;

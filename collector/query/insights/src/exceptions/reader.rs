@@ -113,6 +113,7 @@ type Alike<'a> = HashMap<(u32, [&'a str; 3]), Vec<(i64, usize)>, TextHash>;
 /// What is noted about each group besides its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Noted {
+    /// Only the reports.
     Nothing,
     /// The names of its failed spans, which takes a fifth longer.
     FailedOperations,
