@@ -167,14 +167,14 @@ fn records_are_found_after_thousands_of_failed_inserts() {
 fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
     let mut shards = Shards::start();
     shards.store("shop", 1, vec![record("paid")]);
-    let delete = || shards.snapshot().external().unwrap().delete(&[(CollectorId(9), vec![1])].into(), TimeRange::ALL);
+    let delete = || shards.snapshot().delete_external(&[(CollectorId(9), vec![1])].into(), TimeRange::ALL);
     let on_all = |sql: &str| shards.cluster.nodes.iter().for_each(|node| drop(node.sql(sql).unwrap()));
     delete().unwrap();
     // With these, the list is as long as a query memory of 1 GiB allows.
     on_all(
         "INSERT INTO outrigger.deleted_local SELECT * REPLACE (arrayJoin(range(2, 4194305)) AS id) FROM outrigger.deleted_local",
     );
-    assert!(delete().unwrap_err().1.contains("raise collector.clickhouse.query_memory"));
+    assert!(delete().unwrap_err().to_string().contains("raise collector.clickhouse.query_memory"));
     shards.check(&shards.snapshot(), &Filter::All);
     on_all("TRUNCATE TABLE outrigger.deleted_local");
     delete().unwrap();

@@ -37,7 +37,7 @@ impl ArrivalCursor {
 
     /// The place after all records of a snapshot that was taken at `now`. It is unknown during a replay.
     pub fn at_end(snapshot: &Snapshot, now: Option<Timestamp>) -> Option<ArrivalCursor> {
-        let newest = newest_sequences(snapshot);
+        let newest = snapshot.newest_sequences();
         let known = snapshot.collectors().iter();
         let after = known.map(|view| (view.id, newest.get(&view.id).copied().unwrap_or(0))).collect();
         (!snapshot.is_replaying()).then_some(ArrivalCursor { after, since: now })
@@ -52,7 +52,7 @@ impl ArrivalCursor {
     #[must_use]
     pub fn past(&self, snapshot: &Snapshot) -> ArrivalCursor {
         let mut next = self.clone();
-        let newest = newest_sequences(snapshot);
+        let newest = snapshot.newest_sequences();
         for view in snapshot.collectors().iter().filter(|view| !self.waits_for(view)) {
             if let Some(newest) = newest.get(&view.id) {
                 next.after.entry(view.id).and_modify(|after| *after = *newest.max(after)).or_insert(*newest);
@@ -68,8 +68,11 @@ impl ArrivalCursor {
         let is_new = |collector, sequences| may_exceed(&bounds, collector, &sequences).unwrap_or(true);
         let batches = snapshot.batches().iter().filter(|batch| is_new(batch.collector(), batch.sequence_range()));
         let parts = snapshot.parts().iter().filter(|part| is_new(part.part().collector(), part.sequence_range()));
-        let news = snapshot.restricted_to(&batches.cloned().collect::<Vec<_>>(), &parts.cloned().collect::<Vec<_>>());
-        Ok(news.with_external(snapshot.external().map(|external| external.after(&bounds))))
+        Ok(snapshot.restricted_with_external(
+            &Vec::from_iter(batches.cloned()),
+            &Vec::from_iter(parts.cloned()),
+            &bounds,
+        ))
     }
 
     /// The sequence after which the records of each collector are new. All records of an absent one are. Where that
@@ -96,18 +99,6 @@ pub(crate) fn may_exceed(bounds: &Sequences, collector: CollectorId, sequences: 
     bounds.get(&collector).map(|after| sequences.end.saturating_sub(1) > *after)
 }
 
-/// The highest sequence of each collector that has records in a snapshot.
-fn newest_sequences(snapshot: &Snapshot) -> Sequences {
-    let in_memory = snapshot.batches().iter().map(|batch| (batch.collector(), batch.sequence_range()));
-    let in_parts = snapshot.parts().iter().map(|part| (part.part().collector(), part.sequence_range()));
-    let mut newest = snapshot.external().map(|external| external.newest_sequences()).unwrap_or_default();
-    for (collector, sequences) in in_memory.chain(in_parts) {
-        let known = newest.entry(collector).or_default();
-        *known = sequences.end.saturating_sub(1).max(*known);
-    }
-    newest
-}
-
 /// The first sequence that a collector gave out at a time or later.
 ///
 /// Parts do not say when their records arrived. For records that were sealed before this process saw them, their own times
@@ -126,8 +117,8 @@ fn first_since(
         let range = TimeRange { start: since, end: Timestamp::MAX };
         let others =
             snapshot.collectors().iter().filter(|other| other.id != view.id).map(|other| (other.id, NONE_IS_NEW));
-        let external = snapshot.external().map(|external| external.after(&others.collect()));
-        let scan = Scan::unfiltered(&snapshot.restricted_to(&[], &parts).with_external(external), range, guard);
+        let stored = snapshot.restricted_with_external(&[], &parts, &others.collect());
+        let scan = Scan::unfiltered(&stored, range, guard);
         scan.newest_first(&mut lowest, guard).result()?;
         scan.require_reachable()?;
     }

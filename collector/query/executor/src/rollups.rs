@@ -59,7 +59,7 @@ pub(crate) fn take(
 ) -> Vec<CountedGroups> {
     let of_filter = all_fields_of_filter(scan.own_filter());
     let mut taken = of_filter.map_or_else(Vec::new, |more| take_stored(scan, &[fields, &more].concat(), is_one, guard));
-    if let Some((counts, memory)) = scan.sources.take_counts((fields, slots, SpanCounts::Plain), guard) {
+    if let Ok((counts, memory)) = scan.sources.take_counts((fields, slots, SpanCounts::Plain), guard) {
         let mut memory = Some(memory);
         taken.extend(
             counts.batches.into_iter().map(|batch| CountedGroups { rows: fetched(batch), _memory: memory.take() }),

@@ -33,7 +33,7 @@ use basics::Reservation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, SharedVerdicts, Stop};
 use model::{Environment, Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
-use record_store::{Counts, Snapshot, SpanCounts, TakeCounts, TimeSlots};
+use record_store::{Counts, FetchError, Snapshot, SpanCounts, TakeCounts, TimeSlots};
 
 /// A filter and the sources that may hold its matches.
 #[derive(Debug)]
@@ -134,23 +134,23 @@ impl Scan {
     }
 
     /// Has a database count the matches that it can, by fields, time slots and the figures of spans. The scan then reads only its other
-    /// records, and does not include these in `scanned`. `None` without a database, or if it has counted nothing.
+    /// records, and does not include these in `scanned`. After any error, and without a database, it reads all records.
     pub fn take_counts(
         &mut self,
         grouping: (&[model::Field], &TimeSlots, SpanCounts),
         guard: &QueryGuard,
-    ) -> Option<(Counts, Reservation)> {
+    ) -> Result<(Counts, Reservation), FetchError> {
         self.sources.take_counts(grouping, guard)
     }
 
-    /// Like [`Scan::take_counts`], but passes the counts on in portions, so they need not fit into memory together. After `None`, the
+    /// Like [`Scan::take_counts`], but passes the counts on in portions, so they need not fit into memory together. After an error, the
     /// caller must discard the portions: the scan reads all records.
     pub fn pass_counts(
         &mut self,
         grouping: (&[model::Field], &TimeSlots, SpanCounts),
         guard: &QueryGuard,
         take: TakeCounts<'_>,
-    ) -> Option<()> {
+    ) -> Result<(), FetchError> {
         self.sources.pass_counts(grouping, guard, take)
     }
 

@@ -136,7 +136,7 @@ pub fn exceptions_since(
         let logged = match snapshot.signal() {
             Signal::Logs => Some(Filter::Or(vec![has(KEYS[0]), has(KEYS[2])])),
             // The reader finds the spans with events faster than a filter would, unless it must fetch them.
-            Signal::Spans => snapshot.external().map(|_| has(model::AddedAttribute::Events.key())),
+            Signal::Spans => snapshot.has_external().then(|| has(model::AddedAttribute::Events.key())),
         };
         let conditions: Vec<Filter> =
             logged.into_iter().chain(request.service.as_deref().map(crate::of_service)).collect();

@@ -148,7 +148,7 @@ pub fn statements(
         // A request begins before its first statement.
         let start = Timestamp(first).saturating_sub(REQUEST_LEAD).max(request.range.start);
         let range = TimeRange { start, end: Timestamp(last.saturating_add(1)) };
-        let spans = if snapshot.external().is_some() { result.scanned } else { spans_within(snapshot, range) };
+        let spans = if snapshot.has_external() { result.scanned } else { spans_within(snapshot, range) };
         result.is_sampled = !callers::add_callers(&mut result.statements, (snapshot, &names), (range, spans), guard)?;
     }
     Ok(result)

@@ -17,7 +17,7 @@ use executor::scanning::{
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Environment, Field, Filter, RecordField, ServiceNames, Stream, TimeRange};
 use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
-use record_store::{RecordColumns, Snapshot, SpanCounts, TimeSlots};
+use record_store::{FetchError, RecordColumns, Snapshot, SpanCounts, TimeSlots};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -190,9 +190,9 @@ impl Traffic {
             let added = memory.and_then(|_memory| self.counts.add_portion(&portion, spans, &mut numbers));
             counted += if added.is_ok() { portion.records() } else { 0 };
             stop = added.and_then(|()| self.charge()).err();
-            stop.is_none().then_some(())
+            if stop.is_none() { Ok(()) } else { Err(FetchError::Cancelled) }
         });
-        if passed.is_none() && stop.is_none() {
+        if passed.is_err() && stop.is_none() {
             self.counts = Counts::new(wanted, Share::ALL);
             return (0, self.charge().err());
         }
@@ -446,7 +446,10 @@ pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard
     for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
         batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
     }
-    snapshot.external().iter().flat_map(|external| external.streams(range, guard)).for_each(|stream| each(&stream));
+    // The scan reports a failure of the database, because the snapshot is then incomplete.
+    for stream in snapshot.external_streams(range, guard).unwrap_or_default() {
+        each(&stream);
+    }
     let parts = snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty());
     for (part, _) in executor::scanning::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
         // The scan reports a part that cannot be opened, or not in time.

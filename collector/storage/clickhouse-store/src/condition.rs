@@ -171,7 +171,7 @@ impl<'a> Translator<'a> {
             ))
         });
         let (ids, probes) = probes.as_ref()?;
-        let verdicts = (self.judge)(filter, probes)?;
+        let verdicts = (self.judge)(filter, probes).ok()?;
         let with = |verdict: bool| {
             Vec::from_iter(ids.iter().zip(&verdicts).filter(|(_, own)| **own == verdict).map(|(id, _)| id))
         };
@@ -202,7 +202,7 @@ impl<'a> Translator<'a> {
             row
         };
         let rows = Vec::from_iter((0..count).map(probe));
-        let verdicts = (self.judge)(filter, &batches_of(self.signal, rows.iter(), &|_| Some(Arc::default()))?)?;
+        let verdicts = (self.judge)(filter, &batches_of(self.signal, rows.iter(), &|_| Some(Arc::default()))?).ok()?;
         let passed = Vec::from_iter((0..count).zip(verdicts).filter_map(|(number, passes)| passes.then_some(number)));
         Some(if passed.is_empty() {
             NONE.to_owned()

@@ -25,7 +25,7 @@ use crate::statement::{Parameters, Statement};
 use basics::{Clock, TenantId, TenantName, Timestamp, error_chain};
 use model::{Telemetry, TimeRange};
 use parking_lot::{Mutex, RwLock};
-use record_store::FetchWatch;
+use record_store::{FetchError, FetchWatch};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -162,43 +162,67 @@ impl View {
         ]
     }
 
-    /// Runs a read on the calling thread. `None` when the watch has ended it, or when it has failed.
-    fn fetch(&self, statement: &Statement, shards: Shards, bytes_max: u64, watch: &dyn FetchWatch) -> Option<Rows> {
+    /// Runs a read on the calling thread.
+    fn fetch(
+        &self,
+        statement: &Statement,
+        shards: Shards,
+        bytes_max: u64,
+        watch: &dyn FetchWatch,
+    ) -> Result<Rows, FetchError> {
         tracing::debug!(sql = statement.sql, "reading from ClickHouse");
-        let error = match self.watched(self.client().select(statement, shards, watch.time_left()?, bytes_max), watch)? {
-            Ok(rows) => return Some(rows),
+        let timeout = watch.time_left().ok_or(FetchError::Cancelled)?;
+        let error = match self.watched(self.client().select(statement, shards, timeout, bytes_max), watch)? {
+            Ok(rows) => return Ok(rows),
             Err(error) => error,
         };
         // ClickHouse does not report a shard that it has skipped. So a read of data first demands all shards, and its
         // failure marks the snapshot as incomplete. Only then is the read repeated on the reachable ones.
-        self.note_failure(&error);
-        let may_skip = shards == Shards::All && matches!(error, ClickHouseError::Shard(_));
-        may_skip.then(|| self.fetch(statement, Shards::Reachable, bytes_max, watch))?
+        let failure = self.report_failure(&error);
+        if shards == Shards::All && matches!(error, ClickHouseError::Shard(_)) {
+            return self.fetch(statement, Shards::Reachable, bytes_max, watch);
+        }
+        Err(failure)
     }
 
-    /// Like [`View::fetch`], and decodes the rows. Also `None` for a response of more than `bytes_max`, which is no failure.
+    /// Like [`View::fetch`], but a response of more than `bytes_max` is too large.
+    fn fetch_whole(
+        &self,
+        statement: &Statement,
+        shards: Shards,
+        bytes_max: u64,
+        watch: &dyn FetchWatch,
+    ) -> Result<Rows, FetchError> {
+        let response = self.fetch(statement, shards, bytes_max, watch)?;
+        if response.rest.is_some() {
+            return Err(FetchError::TooLarge);
+        }
+        Ok(response)
+    }
+
+    /// Like [`View::fetch_whole`], and decodes the rows.
     fn fetch_rows<T>(
         &self,
         (statement, shards): (&Statement, Shards),
         bytes_max: u64,
         watch: &dyn FetchWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
-    ) -> Option<Vec<T>> {
-        let response = self.fetch(statement, shards, bytes_max, watch).filter(|response| response.rest.is_none())?;
-        let rows = RowReader(&response.bytes).all(row).or_else(|| self.malformed("a row is invalid"))?;
+    ) -> Result<Vec<T>, FetchError> {
+        let response = self.fetch_whole(statement, shards, bytes_max, watch)?;
+        let rows = RowReader(&response.bytes).all(row).ok_or_else(|| self.malformed("a row is invalid"))?;
         watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
-        Some(rows)
+        Ok(rows)
     }
 
     /// Like [`View::fetch`], for a response of any length. `take` reads the whole rows at the start of each portion, and returns their
-    /// number. Also `None` if `take` returns that, or for a row of more than `row_bytes_max`; neither is a failure.
+    /// number. A row of more than `row_bytes_max` is too large.
     fn fetch_portions(
         &self,
         statement: &Statement,
         row_bytes_max: u64,
         watch: &dyn FetchWatch,
-        mut take: impl FnMut(&mut RowReader<'_>) -> Option<usize>,
-    ) -> Option<()> {
+        mut take: impl FnMut(&mut RowReader<'_>) -> Result<usize, FetchError>,
+    ) -> Result<(), FetchError> {
         let (portion_bytes, mut rows, mut used_bytes) = (PORTION_BYTES.min(row_bytes_max), 0, 0);
         let mut read = || {
             let mut response = self.fetch(statement, Shards::All, portion_bytes, watch)?;
@@ -212,14 +236,14 @@ impl View {
                 used_bytes += bytes.drain(..used).len() as u64;
                 let left = bytes.len() as u64;
                 let Some(rest) = rest else {
-                    return if left == 0 { Some(()) } else { self.malformed("a row is invalid") };
+                    return if left == 0 { Ok(()) } else { Err(self.malformed("a row is invalid")) };
                 };
                 if left > row_bytes_max {
-                    return None;
+                    return Err(FetchError::TooLarge);
                 }
                 // Doubling keeps a long row from being decoded again for each portion.
                 let more = self.watched(self.client().read(rest, bytes, portion_bytes.max(2 * left)), watch)?;
-                response = more.inspect_err(|error| self.note_failure(error)).ok()?;
+                response = more.map_err(|error| self.report_failure(&error))?;
             }
         };
         let result = read();
@@ -227,16 +251,16 @@ impl View {
         result
     }
 
-    /// Waits on the calling thread. `None` when the watch has ended the work.
-    fn watched<T>(&self, work: impl Future<Output = T>, watch: &dyn FetchWatch) -> Option<T> {
+    /// Waits on the calling thread, until the work is done or the watch cancels it.
+    fn watched<T>(&self, work: impl Future<Output = T>, watch: &dyn FetchWatch) -> Result<T, FetchError> {
         // The watch can only be polled. Returning drops the request, and the closed connection cancels the read in
         // ClickHouse.
         self.wait(async {
             let mut work = std::pin::pin!(work);
             loop {
-                watch.time_left()?;
+                watch.time_left().ok_or(FetchError::Cancelled)?;
                 if let Ok(result) = tokio::time::timeout(WATCH_INTERVAL, &mut work).await {
-                    return Some(result);
+                    return Ok(result);
                 }
             }
         })
@@ -246,7 +270,8 @@ impl View {
         tokio::task::block_in_place(|| self.shared.runtime.block_on(work))
     }
 
-    fn note_failure(&self, error: &ClickHouseError) {
+    /// Logs a failed read. It also marks the snapshot, because the later reads of a query build on the earlier ones.
+    fn report_failure(&self, error: &ClickHouseError) -> FetchError {
         self.is_incomplete.store(true, Ordering::Relaxed);
         let (now, mut logged) = (self.shared.clock.monotonic(), self.shared.logged.lock());
         if logged.is_none_or(|at| now.saturating_sub(at) >= LOG_INTERVAL) {
@@ -254,17 +279,20 @@ impl View {
             drop(logged);
             tracing::warn!(error = error_chain(error), "a result is incomplete");
         }
+        FetchError::Failed
     }
 
     /// Reports a response that cannot be used.
-    fn malformed<T>(&self, why: &'static str) -> Option<T> {
-        self.note_failure(&ClickHouseError::Malformed(why));
-        None
+    fn malformed(&self, why: &'static str) -> FetchError {
+        self.report_failure(&ClickHouseError::Malformed(why))
     }
 
-    /// Reports that a list could not be fetched, unless the watch has ended the read.
-    fn required<T>(&self, rows: Option<T>, watch: &dyn FetchWatch) -> Option<T> {
-        rows.or_else(|| watch.time_left().and_then(|_| self.malformed("a list is missing or too long")))
+    /// Treats a list that is too large as a failure, for callers that have no other way to get it.
+    fn required<T>(&self, rows: Result<T, FetchError>) -> Result<T, FetchError> {
+        if matches!(rows, Err(FetchError::TooLarge)) {
+            return Err(self.malformed("a list is missing or too long"));
+        }
+        rows
     }
 }
 

@@ -19,6 +19,7 @@
 
 mod attributes;
 mod batch;
+mod external_delete;
 pub mod fuzz;
 mod head;
 mod hidden;
@@ -37,6 +38,7 @@ mod store;
 
 pub use attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
 pub use batch::{Batch, BodyField, BodySource, Mark, NewBatch, ShreddedLines, Texts};
+pub use external_delete::ExternalDeleteError;
 pub use head::{Head, HeadSnapshot, HeadStats};
 pub use hidden::HiddenSequences;
 pub use layout::{Layout, Message, OwnColumn, Storage};

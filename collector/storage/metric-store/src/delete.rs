@@ -70,9 +70,7 @@ impl MetricStore {
         let series = delete.series_in(&mut snapshot, watch)?;
         self.store.check_room_to_hide(series.len())?;
         if let Some(external) = &snapshot.external {
-            external
-                .delete(&series, (delete.first_ms, delete.last_ms))
-                .map_err(|(class, why)| MetricStoreError::External(class, why))?;
+            external.delete(&series, (delete.first_ms, delete.last_ms))?;
             // The caller drops the newest values when it is asked for them.
             between_writes(&|_, newest| !newest().is_empty());
         } else {

@@ -14,8 +14,8 @@ pub enum MetricStoreError {
     #[error(transparent)]
     Search(#[from] model::SeriesError),
     /// A database has not taken a delete.
-    #[error("{1}")]
-    External(ErrorClass, String),
+    #[error(transparent)]
+    External(#[from] engine::ExternalDeleteError),
     /// The file of newest values is damaged or missing.
     #[error(
         "cannot use {}: {what}; it holds the newest values up to where the write-ahead log begins: restore the data directory from a \
@@ -35,7 +35,7 @@ impl MetricStoreError {
     pub fn class(&self) -> ErrorClass {
         match self {
             MetricStoreError::Store(error) => error.class(),
-            MetricStoreError::External(class, _) => *class,
+            MetricStoreError::External(error) => error.class(),
             MetricStoreError::Search(model::SeriesError::Stopped(_)) => ErrorClass::Overloaded,
             MetricStoreError::Search(model::SeriesError::Damaged(_)) | MetricStoreError::Newest { .. } => {
                 ErrorClass::Corrupt

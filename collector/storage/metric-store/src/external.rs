@@ -12,7 +12,8 @@
 use crate::MetricStore;
 use crate::head::Head;
 use crate::snapshot::SeriesSnapshot;
-use basics::{ErrorClass, TenantId, Timestamp};
+use basics::{TenantId, Timestamp};
+use engine::ExternalDeleteError;
 use engine::series::RowKinds;
 use model::{CollectorId, Exemplar, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection};
 use parking_lot::Mutex;
@@ -28,8 +29,7 @@ pub trait ExternalSeriesStore: Debug + Send + Sync {
     fn series(&self, tenant: TenantId) -> Arc<dyn ExternalSeries>;
 }
 
-/// The series of one tenant at one moment. Its methods block. When the database fails they return what they have, and
-/// [`ExternalSeries::is_incomplete`] is true; an error means that the query must stop.
+/// The series of one tenant at one moment. Its methods block.
 pub trait ExternalSeries: Debug + Send + Sync {
     /// It has all batches of a collector with a lower sequence, and no other.
     fn next_sequence(&self, collector: CollectorId) -> u64;
@@ -40,7 +40,7 @@ pub trait ExternalSeries: Debug + Send + Sync {
         selection: &SeriesSelection,
         kinds: RowKinds,
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<LabelSet>, SeriesError>;
+    ) -> Result<Vec<LabelSet>, SeriesFetchError>;
 
     /// The values of a label in those series, or with `None` the names of their labels. Some may repeat.
     fn distinct(
@@ -48,7 +48,7 @@ pub trait ExternalSeries: Debug + Send + Sync {
         label: Option<&str>,
         selected: (&SeriesSelection, RowKinds),
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<Box<str>>, SeriesError>;
+    ) -> Result<Vec<Box<str>>, SeriesFetchError>;
 
     /// The rows of these kinds that the first of some series have in a range of milliseconds, both ends included. It returns at least one
     /// series, and as many as suit one request.
@@ -57,13 +57,25 @@ pub trait ExternalSeries: Debug + Send + Sync {
         series: &[LabelSet],
         rows: ((i64, i64), RowKinds),
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<FetchedSeries>, SeriesError>;
+    ) -> Result<Vec<FetchedSeries>, SeriesFetchError>;
 
     /// Durably hides what these series have in a range from the snapshots of all collectors, within about a second. Later samples stay.
-    fn delete(&self, series: &BTreeSet<LabelSet>, range_ms: (i64, i64)) -> Result<(), (ErrorClass, String)>;
+    fn delete(&self, series: &BTreeSet<LabelSet>, range_ms: (i64, i64)) -> Result<(), ExternalDeleteError>;
 
-    /// True once any read has failed or lacked a part of the database.
+    /// Whether even a successful read may give an incomplete result: the commits were stale, a shard was skipped, or an
+    /// earlier read of the same snapshot has failed.
     fn is_incomplete(&self) -> bool;
+}
+
+/// Why a read of series from the database has no result.
+#[derive(Debug, thiserror::Error)]
+pub enum SeriesFetchError {
+    /// The query has reached a limit or was abandoned, and must stop.
+    #[error(transparent)]
+    Stopped(#[from] SeriesError),
+    /// The database has failed, and the cause is in the log. The query may continue without its samples.
+    #[error("some samples could not be fetched from ClickHouse; try again")]
+    Failed,
 }
 
 /// What one series has, as it is stored.

@@ -38,7 +38,7 @@ pub use classic::ClassicView;
 pub use delete::{FreezeNow, SeriesDelete};
 pub use engine::series::stored_hash;
 pub use error::MetricStoreError;
-pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, StoredSamples};
+pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, SeriesFetchError, StoredSamples};
 pub use head::HeadStats;
 pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreSettings};

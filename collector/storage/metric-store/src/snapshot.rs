@@ -12,7 +12,7 @@ mod late_deltas;
 mod read;
 mod series_table;
 
-use crate::external::{ExternalSeries, FetchedSeries};
+use crate::external::{ExternalSeries, FetchedSeries, SeriesFetchError};
 use crate::head::{Head, Moment, Slot};
 use crate::limits::PARTS_AHEAD;
 use crate::open_samples::OpenSamples;
@@ -133,15 +133,21 @@ impl SeriesSnapshot {
     /// Reads from the database, if there is one, and deals with its failure as with a part that cannot be fetched.
     fn ask<T: Default>(
         &self,
-        read: impl FnOnce(&dyn ExternalSeries) -> Result<T, SeriesError>,
+        read: impl FnOnce(&dyn ExternalSeries) -> Result<T, SeriesFetchError>,
     ) -> Result<T, SeriesError> {
         let Some(external) = &self.external else { return Ok(T::default()) };
-        let (found, what) = (read(&**external)?, "some samples could not be fetched from ClickHouse; try again");
-        match (external.is_incomplete(), &self.damage) {
-            (false, _) => Ok(found),
-            (true, Some(_)) => self.miss(what.to_owned()).map(|()| found),
-            (true, None) => Err(SeriesError::Stopped(what.to_owned())),
+        let partial = match read(&**external) {
+            Ok(found) if !external.is_incomplete() => return Ok(found),
+            Ok(found) => found,
+            Err(SeriesFetchError::Failed) => T::default(),
+            Err(SeriesFetchError::Stopped(error)) => return Err(error),
+        };
+        let what = SeriesFetchError::Failed.to_string();
+        if self.damage.is_none() {
+            return Err(SeriesError::Stopped(what));
         }
+        self.miss(what)?;
+        Ok(partial)
     }
 
     fn miss_part(&self, part: &LiveSeriesPart, error: &PartError) -> Result<(), SeriesError> {

@@ -7,8 +7,8 @@
 //! Start at [`ExternalRecords::select`].
 
 use crate::traffic::Family;
-use basics::{ErrorClass, TenantId, Timestamp};
-use engine::Batch;
+use basics::{TenantId, Timestamp};
+use engine::{Batch, ExternalDeleteError};
 use model::{CollectorId, Field, Filter, RecordPosition, Signal, Stream, TimeRange};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -33,48 +33,63 @@ pub trait ExternalRecords: Debug + Send + Sync {
     fn after(&self, sequences: &BTreeMap<CollectorId, u64>) -> Arc<dyn ExternalRecords>;
 
     /// The streams with records that overlap a range, and possibly others.
-    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<Arc<Stream>>;
+    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<Arc<Stream>>, FetchError>;
 
     /// The keys of the attributes of the records that began in a range, without those of their streams.
-    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<String>;
+    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<String>, FetchError>;
 
     /// Prepares to read at least the selected records; `None` if there are none.
     fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>>;
 
     /// Durably hides records from the snapshots of all collectors, within about a second. `times` covers them. Blocks.
-    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), DeleteFailure>;
+    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), ExternalDeleteError>;
 
-    /// True once any read has failed or lacked a part of the database.
+    /// Whether even a successful read may give an incomplete result: the commits were stale, a shard was skipped, or an
+    /// earlier read of the same snapshot has failed.
     fn is_incomplete(&self) -> bool;
 }
 
 /// The records of a selection.
 pub trait ExternalPages: Debug + Send + Sync {
-    /// The newest records before a position. `None` if the watch has ended the read, or if it has failed.
-    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page>;
+    /// The newest records before a position.
+    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<Page, FetchError>;
 
     /// Counts matches of the selection's filter in groups, and passes the counts to `take` in portions. Only the last portion has
-    /// families and a rest. `None` if the portions so far must be discarded, and all records read instead.
+    /// families and a rest. After an error, the portions so far must be discarded, and all records read instead.
     fn count(
         &self,
         grouping: Grouping<'_>,
         judge: Judge<'_>,
         watch: &dyn FetchWatch,
         take: TakeCounts<'_>,
-    ) -> Option<()>;
+    ) -> Result<(), FetchError>;
 
     /// Leaves out matches that are shorter than the `count` longest spans, or than the longest spans of `count` traces. Returns the
-    /// other records, and the number of those matches. `None` if it cannot tell.
+    /// other records, and the number of those matches. After an error, all records must be read instead.
     fn keep_longest(
         &self,
         longest: Longest,
         judge: Judge<'_>,
         watch: &dyn FetchWatch,
-    ) -> Option<(Box<dyn ExternalPages>, u64)>;
+    ) -> Result<(Box<dyn ExternalPages>, u64), FetchError>;
 }
 
-/// Why nothing was deleted, in words for the caller of the API.
-pub type DeleteFailure = (ErrorClass, String);
+/// Why a read from the database has no result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum FetchError {
+    /// The caller has ended the read, through its [`FetchWatch`] or a callback, and knows why.
+    #[error("the read was cancelled")]
+    Cancelled,
+    /// The database is unreachable, has refused the statement, or has sent an invalid response. The cause is in the log.
+    #[error("the database has failed")]
+    Failed,
+    /// The statement or its response exceeds a limit. The records can still be read in pages.
+    #[error("the statement or its response is too large")]
+    TooLarge,
+    /// The database cannot compute this result. The records can still be read in pages.
+    #[error("the database cannot compute this result")]
+    Unsupported,
+}
 
 /// Ends the wait for the database.
 pub trait FetchWatch {
@@ -85,11 +100,11 @@ pub trait FetchWatch {
     fn note_fetch(&self, _sql: &str, _rows: u64, _bytes: u64) {}
 }
 
-/// Tells for each record of some batches, in their order, whether it matches a filter; `None` if the query must stop.
-pub type Judge<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Option<Vec<bool>>;
+/// Tells for each record of some batches, in their order, whether it matches a filter.
+pub type Judge<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Result<Vec<bool>, FetchError>;
 
-/// Takes a portion of counts. `None` ends the counting.
-pub type TakeCounts<'a> = &'a mut dyn FnMut(Counts) -> Option<()>;
+/// Takes a portion of counts. An error ends the counting.
+pub type TakeCounts<'a> = &'a mut dyn FnMut(Counts) -> Result<(), FetchError>;
 
 /// The records that a scan wants.
 #[derive(Clone, Copy)]

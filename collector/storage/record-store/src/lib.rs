@@ -34,7 +34,7 @@ pub use engine::{
     StoreCheck, StoreError,
 };
 pub use external::{
-    CountedBatch, CountedGroup, Counts, DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch,
+    CountedBatch, CountedGroup, Counts, ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch,
     Grouping, Judge, Longest, Page, PageRequest, Selection, SlotCounts, SpanCounts, TakeCounts, TimeSlots,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};

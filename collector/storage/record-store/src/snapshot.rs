@@ -4,13 +4,13 @@
 //! and everything that is kept by sequence is kept for each collector, in a [`CollectorView`].
 
 use crate::assemble::first_sequence_of;
-use crate::external::ExternalRecords;
+use crate::external::{ExternalPages, ExternalRecords, FetchError, FetchWatch, Selection};
 use basics::Timestamp;
 use engine::manifest::PartEntry;
-use engine::{Batch, HiddenSequences, LivePart};
-use model::{CollectorId, Environment, Signal, TimeRange};
+use engine::{Batch, ExternalDeleteError, HiddenSequences, LivePart};
+use model::{CollectorId, Environment, Signal, Stream, TimeRange};
 use parking_lot::Mutex;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,21 +60,82 @@ impl Snapshot {
         Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, external: None, ..self.clone() }
     }
 
-    /// The same snapshot with other records in a database, or with none.
-    pub fn with_external(self, external: Option<Arc<dyn ExternalRecords>>) -> Snapshot {
-        Snapshot { external, ..self }
+    /// Like [`Snapshot::restricted_to`], but keeps the records in the database, except those of these collectors up to these
+    /// sequences.
+    pub fn restricted_with_external(
+        &self,
+        batches: &[Arc<Batch>],
+        parts: &[Arc<LivePart>],
+        after: &BTreeMap<CollectorId, u64>,
+    ) -> Snapshot {
+        let external = self.external.as_ref().map(|external| external.after(after));
+        Snapshot { external, ..self.restricted_to(batches, parts) }
     }
 
-    /// The records that are in a database instead of batches and parts.
-    pub fn external(&self) -> Option<&Arc<dyn ExternalRecords>> {
-        self.external.as_ref()
+    /// A snapshot of only the records in the database. It is empty without a database.
+    pub fn only_external(&self) -> Snapshot {
+        Snapshot { external: self.external.clone(), ..self.restricted_to(&[], &[]) }
+    }
+
+    /// Whether a database holds records besides the batches and parts. Fetching a record costs far more than reading it here.
+    pub fn has_external(&self) -> bool {
+        self.external.is_some()
+    }
+
+    /// Covers the times of the records in the database; `None` without any.
+    pub fn external_times(&self) -> Option<TimeRange> {
+        self.external.as_ref()?.times()
+    }
+
+    /// The streams of the records in the database that overlap a range, and possibly others.
+    pub fn external_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<Arc<Stream>>, FetchError> {
+        let Some(external) = &self.external else { return Ok(Vec::new()) };
+        external.streams(range, watch)
+    }
+
+    /// The attribute keys of the records in the database that began in a range, without those of their streams.
+    pub fn external_keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<String>, FetchError> {
+        let Some(external) = &self.external else { return Ok(Vec::new()) };
+        external.keys(range, watch)
+    }
+
+    /// Prepares to fetch at least the selected records from the database; `None` if it has none.
+    pub fn select_external(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
+        self.external.as_ref()?.select(selection, watch)
+    }
+
+    /// Hides records in the database, if there is one; see [`ExternalRecords::delete`].
+    pub fn delete_external(
+        &self,
+        sequences: &BTreeMap<CollectorId, Vec<u64>>,
+        times: TimeRange,
+    ) -> Result<(), ExternalDeleteError> {
+        let Some(external) = &self.external else { return Ok(()) };
+        external.delete(sequences, times)
+    }
+
+    /// Whether results may lack records of the database; see [`ExternalRecords::is_incomplete`].
+    pub fn is_external_incomplete(&self) -> bool {
+        self.external.as_ref().is_some_and(|external| external.is_incomplete())
+    }
+
+    /// The highest sequence of each collector that has records.
+    pub fn newest_sequences(&self) -> BTreeMap<CollectorId, u64> {
+        let in_memory = self.batches.iter().map(|batch| (batch.collector(), batch.sequence_range()));
+        let in_parts = self.parts.iter().map(|part| (part.part().collector(), part.sequence_range()));
+        let mut newest = self.external.as_ref().map(|external| external.newest_sequences()).unwrap_or_default();
+        for (collector, sequences) in in_memory.chain(in_parts) {
+            let known = newest.entry(collector).or_default();
+            *known = sequences.end.saturating_sub(1).max(*known);
+        }
+        newest
     }
 
     /// Covers the times of all its records. Without any, it starts at [`Timestamp::MAX`] and ends at [`Timestamp::MIN`].
     pub fn times(&self) -> TimeRange {
         let in_memory = self.batches.iter().map(|batch| batch.time_range());
         let in_parts = self.parts.iter().map(|part| part.time_range());
-        let all = in_memory.chain(in_parts).chain(self.external.as_ref().and_then(|external| external.times()));
+        let all = in_memory.chain(in_parts).chain(self.external_times());
         let nothing = TimeRange { start: Timestamp::MAX, end: Timestamp::MIN };
         all.fold(nothing, |whole, range| TimeRange {
             start: whole.start.min(range.start),

@@ -239,8 +239,7 @@ impl RecordStore {
             Some(tenant) => self.snapshot(tenant),
             None => {
                 // The database may know the tenant, and must say so if it cannot be read.
-                let all = self.snapshot(TenantId::UNKNOWN);
-                all.restricted_to(&[], &[]).with_external(all.external().cloned())
+                self.snapshot(TenantId::UNKNOWN).only_external()
             }
         }
     }

@@ -40,9 +40,10 @@ pub fn label_keys<'n>(
         }
         guard.check()?;
     }
-    if let Some(external) = snapshot.external() {
-        found.note_streams(&external.streams(range, guard), guard)?;
-        external.keys(range, guard).iter().for_each(|key| found.0.note(key));
+    // The query's own scan also reports a failure of the database, because the snapshot is then incomplete.
+    found.note_streams(&snapshot.external_streams(range, guard).unwrap_or_default(), guard)?;
+    for key in snapshot.external_keys(range, guard).unwrap_or_default() {
+        found.0.note(&key);
     }
     Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range, guard).newest_first(&mut found, guard).result()?;
     Ok(found.0)

@@ -81,9 +81,10 @@ pub(super) fn count(
     }
     if progress.stop.is_none() {
         let fields = if grouping.is_by_service { &[Field::Service][..] } else { &[] };
-        let counts = (signal == Signal::Logs)
-            .then(|| scan.sources.take_counts((fields, grouping.slots, SpanCounts::Patterns), guard))
-            .flatten();
+        let counts = match signal {
+            Signal::Logs => scan.sources.take_counts((fields, grouping.slots, SpanCounts::Patterns), guard).ok(),
+            Signal::Spans => None,
+        };
         let groups = counts.iter().flat_map(|(counts, _)| counts.groups());
         let counted = &HashMap::from_iter(groups.filter_map(|(_, _, group)| Some((group.newest?, &group.slots[..]))));
         let unread = counts.as_ref().map_or(0, |(counts, _)| counts.records() - counted.len() as u64);

@@ -15,13 +15,14 @@ use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Filter, RecordPosition, Stream};
 use parking_lot::Mutex;
 use record_store::{
-    ExternalPages, ExternalRecords, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, TakeCounts,
+    ExternalPages, FetchError, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, Snapshot, TakeCounts,
 };
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
-const UNREACHABLE: Stop = Stop::CutShort(CutShort::Unreachable);
+/// The database has failed, or has returned other records than before.
+pub(super) const UNREACHABLE: Stop = Stop::CutShort(CutShort::Unreachable);
 
 /// The pages of one selection. Its sources are numbered from 0, in the order in which they were first fetched.
 #[derive(Debug)]
@@ -70,14 +71,10 @@ pub(super) struct NewPage {
 
 impl Fetched {
     /// `None` if the database has no records in the window.
-    pub(super) fn select(
-        records: &dyn ExternalRecords,
-        filter: &Filter,
-        window: &Window,
-        guard: &QueryGuard,
-    ) -> Option<Fetched> {
+    pub(super) fn select(snapshot: &Snapshot, filter: &Filter, window: &Window, guard: &QueryGuard) -> Option<Fetched> {
         let judge = &|filter: &Filter, batches: &[Batch]| verdicts(filter, batches, guard);
-        let pages = records.select(Selection { filter, range: window.range, since: window.since, judge }, guard)?;
+        let pages =
+            snapshot.select_external(Selection { filter, range: window.range, since: window.since, judge }, guard)?;
         Some(Fetched::of(pages))
     }
 
@@ -86,15 +83,20 @@ impl Fetched {
     }
 
     /// See [`ExternalPages::count`].
-    pub(super) fn count(&self, grouping: Grouping<'_>, guard: &QueryGuard, take: TakeCounts<'_>) -> Option<()> {
+    pub(super) fn count(
+        &self,
+        grouping: Grouping<'_>,
+        guard: &QueryGuard,
+        take: TakeCounts<'_>,
+    ) -> Result<(), FetchError> {
         self.pages.count(grouping, &|filter, batches| verdicts(filter, batches, guard), guard, take)
     }
 
     /// See [`ExternalPages::keep_longest`].
-    pub(super) fn keep_longest(&self, longest: Longest, guard: &QueryGuard) -> Option<(Fetched, u64)> {
+    pub(super) fn keep_longest(&self, longest: Longest, guard: &QueryGuard) -> Result<(Fetched, u64), FetchError> {
         let (pages, shorter) =
             self.pages.keep_longest(longest, &|filter, batches| verdicts(filter, batches, guard), guard)?;
-        Some((Fetched::of(pages), shorter))
+        Ok((Fetched::of(pages), shorter))
     }
 
     /// Begins with a page for this many matches, if that is a small one. Its margin tells whether more follow.
@@ -105,26 +107,24 @@ impl Fetched {
 
     /// Fetches the newest records before a position. Pages grow with their `number`, so that a short search fetches little.
     ///
-    /// Returns `None` if the database has failed.
+    /// Fails with [`UNREACHABLE`] if the database has failed.
     pub(super) fn next_page(
         &self,
         before: Option<RecordPosition>,
         number: usize,
         guard: &QueryGuard,
-    ) -> Result<Option<NewPage>, Stop> {
+    ) -> Result<NewPage, Stop> {
         let mut sizes = self.state.lock().first_records.into_iter().chain(PAGE_RECORDS);
         let records_max = sizes.nth(number).unwrap_or(PAGE_RECORDS[PAGE_RECORDS.len() - 1]);
         let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());
         let request = PageRequest { before, records_max, bytes_max };
-        let Some((page, memory)) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)? else {
-            return Ok(None);
-        };
+        let (page, memory) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)?;
         let (outline, next, mut state) = (outline_of(&page), page.next, self.state.lock());
         let first = state.known.last().map_or(0, |last| last.sources.end);
         let (sources, records_max) = (first..first + outline.len(), outline.iter().map(|(records, _)| records).sum());
         let request = PageRequest { before, records_max, bytes_max: u64::MAX };
         state.known.push(KnownPage { request, sources: sources.clone(), outline, bytes: memory.bytes() });
-        Ok(Some(NewPage { batches: sources.clone().zip(state.open(page, sources, memory)).collect(), next }))
+        Ok(NewPage { batches: sources.clone().zip(state.open(page, sources, memory)).collect(), next })
     }
 
     /// The batch of a source.
@@ -138,8 +138,7 @@ impl Fetched {
         }
         let known = state.known[state.known.partition_point(|page| page.sources.end <= source)].clone();
         drop(state);
-        let (page, memory) =
-            self.fetch(known.request, known.bytes * PAGE_MEMORY_PER_BYTE, guard)?.ok_or(UNREACHABLE)?;
+        let (page, memory) = self.fetch(known.request, known.bytes * PAGE_MEMORY_PER_BYTE, guard)?;
         if outline_of(&page) != known.outline {
             return Err(UNREACHABLE);
         }
@@ -153,13 +152,17 @@ impl Fetched {
     }
 
     /// `bytes` are reserved while the page is read. The lock is not held then, because the thread may be parked.
-    fn fetch(&self, request: PageRequest, bytes: u64, guard: &QueryGuard) -> Result<Option<(Page, Reservation)>, Stop> {
+    fn fetch(&self, request: PageRequest, bytes: u64, guard: &QueryGuard) -> Result<(Page, Reservation), Stop> {
         while guard.free_bytes() < bytes && self.state.lock().open.pop_front().is_some() {}
         let mut memory = guard.reserve(bytes)?;
-        let Some(page) = self.pages.page(request, guard) else { return guard.check().map(|()| None) };
+        let Ok(page) = self.pages.page(request, guard) else {
+            // If the guard has cancelled the read, it knows the reason.
+            guard.check()?;
+            return Err(UNREACHABLE);
+        };
         let held = page.batches.iter().map(|batch| batch.memory_bytes() + size_of_val(batch.streams()) as u64).sum();
         memory.shrink_to(held);
-        if memory.try_grow_to(held) { Ok(Some((page, memory))) } else { Err(Stop::OUT_OF_MEMORY) }
+        if memory.try_grow_to(held) { Ok((page, memory)) } else { Err(Stop::OUT_OF_MEMORY) }
     }
 }
 
@@ -184,15 +187,17 @@ fn outline_of(page: &Page) -> Vec<(usize, RecordPosition)> {
     page.batches.iter().map(|batch| (batch.len(), batch.position(0))).collect()
 }
 
-fn verdicts(filter: &Filter, batches: &[Batch], guard: &QueryGuard) -> Option<Vec<bool>> {
-    let (compiled, mut all) = (CompiledFilter::compile(filter).ok()?, Vec::new());
+fn verdicts(filter: &Filter, batches: &[Batch], guard: &QueryGuard) -> Result<Vec<bool>, FetchError> {
+    let compiled = CompiledFilter::compile(filter).map_err(|_| FetchError::Unsupported)?;
+    let mut all = Vec::new();
     for batch in batches {
         for start in (0..batch.len()).step_by(guard.slice_records()) {
             let slice = Slice::new(RecordColumns::of(batch), start..batch.len().min(start + guard.slice_records()));
             let (first, count) = (all.len(), slice.rows().len());
             all.resize(first + count, false);
-            compiled.matches(slice, RowBitmap::first(count), guard).ok()?.for_each_row(|row| all[first + row] = true);
+            let matches = compiled.matches(slice, RowBitmap::first(count), guard).map_err(|_| FetchError::Cancelled)?;
+            matches.for_each_row(|row| all[first + row] = true);
         }
     }
-    Some(all)
+    Ok(all)
 }

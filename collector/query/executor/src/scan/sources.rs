@@ -4,7 +4,7 @@
 //! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
 //! overlap in time; the least recently used is closed to open another.
 
-use super::fetched::{Fetched, NewPage};
+use super::fetched::{Fetched, NewPage, UNREACHABLE};
 use super::plan::{Arrived, Window};
 use crate::limits::{
     COUNTS_BYTES_MAX, COUNTS_MEMORY_PER_BYTE, GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS,
@@ -17,9 +17,7 @@ use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, Store
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{CutShort, QueryGuard, Stop};
 use model::{CollectorId, Field, Filter, RecordPosition, TimeRange};
-use record_store::{
-    Counts, ExternalRecords, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TakeCounts, TimeSlots,
-};
+use record_store::{Counts, FetchError, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TakeCounts, TimeSlots};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -48,7 +46,8 @@ struct SourceList {
     /// The records of those batches that may be inside the window.
     head_records: usize,
     stored: Vec<Stored>,
-    external: Option<Arc<dyn ExternalRecords>>,
+    /// The records in a database, if there is one.
+    external: Option<Snapshot>,
     fetched: Option<Fetched>,
     hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
     arrived: Arrived,
@@ -60,6 +59,14 @@ impl SourceList {
     /// The pages that a source belongs to, and its number among their batches.
     fn fetched(&self, source: usize) -> Option<(&Fetched, usize)> {
         self.fetched.as_ref().zip(source.checked_sub(self.in_memory.len() + self.stored.len()))
+    }
+
+    /// The pages, if the database can count their matches. It cannot leave out records that arrived late.
+    fn countable(&self) -> Result<&Fetched, FetchError> {
+        if self.arrived.without_late.is_some() {
+            return Err(FetchError::Unsupported);
+        }
+        self.fetched.as_ref().ok_or(FetchError::Unsupported)
     }
 
     fn note_unreadable(&self, part: &LivePart, error: &PartError) {
@@ -201,8 +208,11 @@ impl Sources {
                 Err(error) => list.note_unreadable(part, &error),
             }
         }
-        list.external = snapshot.external().map(|external| external.after(&arrived.after));
-        list.fetched = list.external.as_deref().and_then(|external| Fetched::select(external, filter, window, guard));
+        if snapshot.has_external() {
+            let external = snapshot.restricted_with_external(&[], &[], &arrived.after);
+            list.fetched = Fetched::select(&external, filter, window, guard);
+            list.external = Some(external);
+        }
         Sources { list: Arc::new(SourceList { arrived, ..list }), work: Cell::new(work), ..empty }
     }
 
@@ -216,7 +226,9 @@ impl Sources {
         self.list.fetched.iter().for_each(|fetched| fetched.expect(matches));
     }
 
-    /// Like [`Fetched::next_page`], with the numbers that its batches have here. [`Sources::flaw`] reports a failure.
+    /// Like [`Fetched::next_page`], with the numbers that its batches have here.
+    ///
+    /// Returns `None` if the database has failed. The scan then continues with its other sources, and is incomplete.
     pub(super) fn next_page(
         &self,
         before: Option<RecordPosition>,
@@ -224,10 +236,19 @@ impl Sources {
         guard: &QueryGuard,
     ) -> Result<Option<NewPage>, Stop> {
         let Some(fetched) = &self.list.fetched else { return Ok(None) };
-        let (mut page, first) =
-            (fetched.next_page(before, number, guard)?, self.list.in_memory.len() + self.list.stored.len());
-        page.iter_mut().flat_map(|page| &mut page.batches).for_each(|(source, _)| *source += first);
-        Ok(page)
+        let mut page = match fetched.next_page(before, number, guard) {
+            Ok(page) => page,
+            Err(UNREACHABLE) => {
+                self.list.has_unreachable.store(true, Relaxed);
+                return Ok(None);
+            }
+            Err(stop) => return Err(stop),
+        };
+        let first = self.list.in_memory.len() + self.list.stored.len();
+        for (source, _) in &mut page.batches {
+            *source += first;
+        }
+        Ok(Some(page))
     }
 
     /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
@@ -336,15 +357,17 @@ impl Sources {
         &mut self,
         grouping: (&[Field], &TimeSlots, SpanCounts),
         guard: &QueryGuard,
-    ) -> Option<(Counts, Reservation)> {
-        let (mut all, mut memory, bytes_max) = (Counts::default(), guard.reserve(0).ok()?, guard.free_bytes() / 2);
+    ) -> Result<(Counts, Reservation), FetchError> {
+        let mut all = Counts::default();
+        let mut memory = guard.reserve(0).map_err(|_| FetchError::TooLarge)?;
+        let bytes_max = guard.free_bytes() / 2;
         self.pass_counts(grouping, guard, &mut |counts| {
-            memory.absorb(guard.reserve(counts.memory_bytes()).ok()?);
+            memory.absorb(guard.reserve(counts.memory_bytes()).map_err(|_| FetchError::TooLarge)?);
             all.batches.extend(counts.batches);
             all.families.extend(counts.families);
-            (memory.bytes() <= bytes_max).then_some(())
+            if memory.bytes() <= bytes_max { Ok(()) } else { Err(FetchError::TooLarge) }
         })?;
-        Some((all, memory))
+        Ok((all, memory))
     }
 
     /// Has the database count the matches that it can, and leaves only its other records to the scan. Call it before the scan.
@@ -353,12 +376,12 @@ impl Sources {
         (fields, slots, spans): (&[Field], &TimeSlots, SpanCounts),
         guard: &QueryGuard,
         take: TakeCounts<'_>,
-    ) -> Option<()> {
+    ) -> Result<(), FetchError> {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
-        let fetched = list.fetched.as_ref().filter(|_| list.arrived.without_late.is_none())?;
+        let fetched = list.countable()?;
         // The database cannot pair its spans with those that are here.
         if spans == SpanCounts::Calls && (list.head_records > 0 || !list.stored.is_empty()) {
-            return None;
+            return Err(FetchError::Unsupported);
         }
         let bytes_max = (guard.free_bytes() / (2 * COUNTS_MEMORY_PER_BYTE)).min(COUNTS_BYTES_MAX);
         let mut rest = None;
@@ -367,14 +390,15 @@ impl Sources {
             take(counts)
         })?;
         list.fetched = rest.map(Fetched::of);
-        Some(())
+        Ok(())
     }
 
     /// Has the database leave out spans that are not among the longest, and returns how many matches those are. Call it before the scan.
     pub(crate) fn keep_longest(&mut self, longest: Longest, guard: &QueryGuard) -> u64 {
         let list = Arc::get_mut(&mut self.list).expect("no worker is running");
-        let fetched = list.fetched.as_ref().filter(|_| list.arrived.without_late.is_none());
-        let Some((kept, shorter)) = fetched.and_then(|fetched| fetched.keep_longest(longest, guard)) else { return 0 };
+        let Ok((kept, shorter)) = list.countable().and_then(|fetched| fetched.keep_longest(longest, guard)) else {
+            return 0;
+        };
         list.fetched = Some(kept);
         shorter
     }
@@ -476,7 +500,8 @@ impl Sources {
 
     /// True when a part or a page could not be fetched.
     pub(super) fn has_unreachable(&self) -> bool {
-        self.list.has_unreachable.load(Relaxed) || self.list.external.as_ref().is_some_and(|all| all.is_incomplete())
+        self.list.has_unreachable.load(Relaxed)
+            || self.list.external.as_ref().is_some_and(Snapshot::is_external_incomplete)
     }
 }
 

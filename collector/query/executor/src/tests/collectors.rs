@@ -11,7 +11,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use query_testkit::{NOW, TENANT, exact, new_logs, range, record, text, unlimited_guard};
 use record_store::{
-    DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, NewRecords, PartSettings, RecordStore,
+    ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, NewRecords, PartSettings, RecordStore,
     Selection, Snapshot,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,19 +77,19 @@ impl ExternalRecords for KnownCollectors {
         Arc::new(self.clone())
     }
 
-    fn streams(&self, _: TimeRange, _: &dyn FetchWatch) -> Vec<Arc<Stream>> {
-        Vec::new()
+    fn streams(&self, _: TimeRange, _: &dyn FetchWatch) -> Result<Vec<Arc<Stream>>, FetchError> {
+        Ok(Vec::new())
     }
 
-    fn keys(&self, _: TimeRange, _: &dyn FetchWatch) -> Vec<String> {
-        Vec::new()
+    fn keys(&self, _: TimeRange, _: &dyn FetchWatch) -> Result<Vec<String>, FetchError> {
+        Ok(Vec::new())
     }
 
     fn select(&self, _: Selection<'_>, _: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
         None
     }
 
-    fn delete(&self, _: &BTreeMap<CollectorId, Vec<u64>>, _: TimeRange) -> Result<(), DeleteFailure> {
+    fn delete(&self, _: &BTreeMap<CollectorId, Vec<u64>>, _: TimeRange) -> Result<(), engine::ExternalDeleteError> {
         Ok(())
     }
 

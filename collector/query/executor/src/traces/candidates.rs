@@ -74,7 +74,7 @@ pub(super) fn each_candidate(
         }
         let fitting =
             usize::try_from(guard.free_bytes() / 3 / (bytes_per_trace + 3 * ENTRY_BYTES)).unwrap_or(usize::MAX);
-        let count_max = if snapshot.external().is_some() { FETCHED_CANDIDATES_MAX } else { CANDIDATES_MAX };
+        let count_max = if snapshot.has_external() { FETCHED_CANDIDATES_MAX } else { CANDIDATES_MAX };
         request.limit = request.limit.saturating_mul(GROWTH).min(fitting).clamp(1, count_max);
         found = newest(snapshot, &request, found.oldest, guard)?;
         walked.scanned += found.scanned;
@@ -116,7 +116,7 @@ fn rarest(
 
 /// No span began before this. A database may have spans of any time.
 fn earliest_time(snapshot: &Snapshot) -> Timestamp {
-    if snapshot.external().is_some() {
+    if snapshot.has_external() {
         return Timestamp::MIN;
     }
     let parts = snapshot.parts().iter().map(|part| part.time_range().start);
@@ -226,7 +226,7 @@ fn filter_for(snapshot: &Snapshot, chosen: &[Chosen]) -> Filter {
     if chosen.len() <= INDEXED_CANDIDATES_MAX {
         return Filter::Or(chosen.iter().filter_map(|one| of_trace(&one.trace_id)).collect());
     }
-    if snapshot.external().is_none() {
+    if !snapshot.has_external() {
         return Filter::All;
     }
     // A database would otherwise send every span of two days.

@@ -74,10 +74,10 @@ pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSour
             snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
         }
     });
-    let external = snapshot.external().and_then(|external| external.times()).map(|times| RecordSource {
+    let external = snapshot.external_times().map(|times| RecordSource {
         id: SourceId::External { signal, period: times.end.0 / NAMES_EXTERNAL_PERIOD_NANOS },
         source: source(times, Weak::new()),
-        snapshot: snapshot.restricted_to(&[], &[]).with_external(snapshot.external().cloned()),
+        snapshot: snapshot.only_external(),
     });
     batches.chain(parts).chain(external)
 }
@@ -100,7 +100,7 @@ impl RecordSource {
         // The scan reports a part whose row groups cannot be listed.
         let groups = self.snapshot.parts().first().and_then(|part| part.part().groups().ok());
         let group_step = groups.map_or(1, |groups| groups.len().div_ceil(SAMPLED_GROUPS).max(1));
-        let records_left = self.snapshot.external().map_or(usize::MAX, |_| NAMES_EXTERNAL_RECORDS_MAX);
+        let records_left = if self.snapshot.has_external() { NAMES_EXTERNAL_RECORDS_MAX } else { usize::MAX };
         let make = || Ok(NameCounter { records_left, ..NameCounter::new(self.snapshot.signal(), group_step)? });
         let scan = scan_all(&self.snapshot, &Filter::All, TimeRange::ALL, guard, make)?;
         let mut names: HashMap<Name, u64> = HashMap::new();

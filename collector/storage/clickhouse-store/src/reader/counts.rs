@@ -20,8 +20,8 @@ use basics::Timestamp;
 use model::{AttributeScope, CollectorId, Field, Filter, RecordField, Signal, SpanStatus, TimeRange, ValueKind};
 use record_store::traffic::EXAMPLE_NANOS_MIN;
 use record_store::{
-    CountedBatch, CountedGroup, Counts, ExternalPages, FetchWatch, Grouping, Judge, Longest, SlotCounts, SpanCounts,
-    TakeCounts, TimeSlots,
+    CountedBatch, CountedGroup, Counts, ExternalPages, FetchError, FetchWatch, Grouping, Judge, Longest, SlotCounts,
+    SpanCounts, TakeCounts, TimeSlots,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,7 +49,7 @@ pub(super) fn count(
     judge: Judge<'_>,
     watch: &dyn FetchWatch,
     take: TakeCounts<'_>,
-) -> Option<()> {
+) -> Result<(), FetchError> {
     let (view, signal) = (&pages.records.view, pages.records.signal);
     let (plan, mut parameters) =
         pages.translating(judge, watch, |translator| Plan::of(&pages.filter, grouping, signal, translator));
@@ -57,7 +57,13 @@ pub(super) fn count(
     // Calls also need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
     let is_whole =
         |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.judged.is_empty() && plan.surely.is_none());
-    let plan = plan.filter(|plan| is_whole(plan) && parameters.fit() && plan.surely.as_deref() != Some(NONE))?;
+    let plan = plan.ok_or(FetchError::Unsupported)?;
+    if !is_whole(&plan) || plan.surely.as_deref() == Some(NONE) {
+        return Err(FetchError::Unsupported);
+    }
+    if !parameters.fit() {
+        return Err(FetchError::TooLarge);
+    }
     let counted = pages.and(all_of([plan.exact.clone()].into_iter().chain(plan.surely.clone())), parameters.clone());
     let statement = plan.statement(&counted, grouping);
     let groups_max = if grouping.spans == SpanCounts::Patterns { PATTERNS_MAX } else { GROUPS_MAX };
@@ -72,19 +78,19 @@ pub(super) fn count(
         let (first, count) = (total, rows.len());
         total += count;
         if total > groups_max {
-            return None;
+            return Err(FetchError::TooLarge);
         }
         let rows = Vec::from_iter((first as u64..).zip(rows).map(|(number, row): (u64, Row<'_>)| row.numbered(number)));
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
         let batches = batches_of(signal, rows.iter(), &|id| streams.get(&id).cloned());
-        let batches = batches.or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
+        let batches = batches.ok_or_else(|| view.malformed("a group has an invalid value, or no stream"))?;
         for ((place, group), passes) in (first..).zip(&mut groups).zip(judge(&judged, &batches)?) {
             if !passes {
                 group.slots.clear();
             }
             match grouping.spans {
                 SpanCounts::Calls => classes.add(place, group),
-                SpanCounts::Patterns => note_newest(group, &mut newest)?,
+                SpanCounts::Patterns => note_newest(group, &mut newest).ok_or(FetchError::Unsupported)?,
                 SpanCounts::Plain | SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Courses => {}
             }
         }
@@ -121,8 +127,8 @@ fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
     Some(())
 }
 
-/// Conditions of which each of these records meets one. `None` if they are too many.
-fn selecting(newest: &Newest, parameters: &mut Parameters) -> Option<Vec<String>> {
+/// Conditions of which each of these records meets one.
+fn selecting(newest: &Newest, parameters: &mut Parameters) -> Result<Vec<String>, FetchError> {
     let lists = newest
         .iter()
         .flat_map(|(collector, all)| all.chunks(NUMBERS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
@@ -133,7 +139,7 @@ fn selecting(newest: &Newest, parameters: &mut Parameters) -> Option<Vec<String>
             parameters.list("UInt64", list)
         )
     }));
-    parameters.fit().then_some(conditions)
+    if parameters.fit() { Ok(conditions) } else { Err(FetchError::TooLarge) }
 }
 
 pub(super) fn keep_longest(
@@ -141,13 +147,13 @@ pub(super) fn keep_longest(
     longest: Longest,
     judge: Judge<'_>,
     watch: &dyn FetchWatch,
-) -> Option<(Box<dyn ExternalPages>, u64)> {
+) -> Result<(Box<dyn ExternalPages>, u64), FetchError> {
     // The threshold may come only from spans that surely match. A long span that the scan later rejects would raise it,
     // and real results would be left out.
     let (surely, mut parameters) =
         pages.translating(judge, watch, |translator| translator.translate(&pages.filter, Bound::Surely).sql);
     if pages.records.signal != Signal::Spans || surely == NONE {
-        return None;
+        return Err(FetchError::Unsupported);
     }
     let matches = format!("FROM {} WHERE {}", pages.records.table(), all_of([pages.condition.clone(), surely.clone()]));
     let (count, durations) = match longest {
@@ -168,15 +174,16 @@ pub(super) fn keep_longest(
             .fetch_rows((&statement, Shards::All), LOOKUP_BYTES_MAX, watch, |row| row.i64())?
             .first()
             .copied()
+            .ok_or(FetchError::Unsupported)
     };
     // The threshold is the duration of the last result. With too few matches there is no such row, and the caller scans
     // all records.
-    let before = parameters.number("UInt64", count.checked_sub(1)?);
+    let before = parameters.number("UInt64", count.checked_sub(1).ok_or(FetchError::Unsupported)?);
     let least = number(format!("{durations} ORDER BY longest DESC LIMIT 1 OFFSET {before}"), &parameters)?;
     let least = parameters.number("Int64", least);
     let shorter = number(format!("SELECT toInt64(count()) {matches} AND duration < {least}"), &parameters)?;
     // Spans that only may match are kept whatever their duration, because the scan has to test and count them.
-    Some((
+    Ok((
         Box::new(pages.and(any_of([format!("duration >= {least}"), not(&surely)]), parameters)),
         shorter.unsigned_abs(),
     ))

@@ -12,9 +12,9 @@ use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
 use crate::row_binary::RowWriter;
 use crate::sample_insert::id_of;
 use crate::statement::{Parameters, Statement};
-use basics::{ErrorClass, TenantId, error_chain};
+use basics::{TenantId, error_chain};
+use engine::ExternalDeleteError;
 use model::{CollectorId, LabelSet, Telemetry, TimeRange};
-use record_store::DeleteFailure;
 use std::collections::HashSet;
 use std::ops::Range;
 
@@ -94,15 +94,12 @@ impl View {
         ids: impl Iterator<Item = (CollectorId, u64)>,
         times: TimeRange,
         next_sequence: u64,
-    ) -> Result<(), DeleteFailure> {
+    ) -> Result<(), ExternalDeleteError> {
         // The list and its commit must outlive every row that they hide, or that row would reappear. Without any run
         // there is nothing to hide.
         let Some(expires) = self.runs.iter().map(|run| run.expires).max() else { return Ok(()) };
         if self.deletes.len() >= DELETES_MAX {
-            let message = format!(
-                "nothing was deleted: ClickHouse keeps {DELETES_MAX} deletes of a tenant until their data has expired"
-            );
-            return Err((ErrorClass::TooLarge, message));
+            return Err(ExternalDeleteError::TooManyDeletes { limit: DELETES_MAX });
         }
         let (Run(run), mut rows, mut commit) = (Run::random(), Vec::new(), Commit::default());
         // A read may have to hold the lists of all deletes in memory. So the limit applies to their sum, and is checked
@@ -122,11 +119,7 @@ impl View {
         }
         let listed_max = self.client().query_memory_bytes() / DELETED_ID_BYTES;
         if listed > listed_max {
-            let message = format!(
-                "nothing was deleted: ClickHouse can hide {listed_max} records or series of a tenant; clear the list of finished \
-                 deletes as the guide to ClickHouse describes, or raise collector.clickhouse.query_memory"
-            );
-            return Err((ErrorClass::TooLarge, message));
+            return Err(ExternalDeleteError::TooManyIds { limit: listed_max });
         }
         let delete = CommittedRun { collector: CollectorId(0), run, next_sequence, times, longest: 0, expires };
         commit.push(&self.tenant, Subject::Deleted(self.signal), delete);
@@ -176,9 +169,7 @@ impl View {
     }
 }
 
-fn unwritten(error: ClickHouseError) -> DeleteFailure {
+fn unwritten(error: ClickHouseError) -> ExternalDeleteError {
     tracing::warn!(error = error_chain(&error), "a delete could not be written to ClickHouse");
-    let message =
-        "the delete could not be written to ClickHouse, so it may not apply; check the server log and try again";
-    (ErrorClass::Unavailable, message.to_owned())
+    ExternalDeleteError::Unwritten
 }

@@ -9,7 +9,7 @@ use crate::client::Shards;
 use crate::row_binary::RowReader;
 use crate::statement::Statement;
 use record_store::traffic::{FAMILY_KEY_FACTOR, Family, Place, role};
-use record_store::{CountedGroup, FetchWatch};
+use record_store::{CountedGroup, FetchError, FetchWatch};
 use std::collections::HashMap;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -37,7 +37,7 @@ pub(super) fn families(
     classes: &GroupClasses,
     bytes_max: u64,
     watch: &dyn FetchWatch,
-) -> Option<Vec<Family>> {
+) -> Result<Vec<Family>, FetchError> {
     let family = |row: &mut RowReader<'_>| {
         let member = |row: &mut RowReader<'_>| {
             let member = row.u64()?;

@@ -12,10 +12,11 @@ use crate::rows::{Row, batches_of};
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
+use engine::ExternalDeleteError;
 use model::{CollectorId, Filter, Signal, Stream, TimeRange};
 use record_store::{
-    DeleteFailure, ExternalPages, ExternalRecords, ExternalStore, FetchWatch, Grouping, Judge, Longest, Page,
-    PageRequest, Selection, TakeCounts,
+    ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Judge, Longest, Page, PageRequest,
+    Selection, TakeCounts,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -72,21 +73,22 @@ impl ExternalRecords for Records {
         Arc::new(Records { after, ..self.clone() })
     }
 
-    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<Arc<Stream>> {
+    fn streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<Arc<Stream>>, FetchError> {
         let Some((_, starts)) = self.runs_within(TimeRange { start: Timestamp::MIN, ..range }, range.start) else {
-            return Vec::new();
+            return Ok(Vec::new());
         };
-        self.view.list_streams(starts, watch).map(|(streams, _)| streams.into_values().collect()).unwrap_or_default()
+        let (streams, _) = self.view.list_streams(starts, watch)?;
+        Ok(streams.into_values().collect())
     }
 
-    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Vec<String> {
-        let Some((runs, starts)) = self.runs_within(range, Timestamp::MIN) else { return Vec::new() };
+    fn keys(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<String>, FetchError> {
+        let Some((runs, starts)) = self.runs_within(range, Timestamp::MIN) else { return Ok(Vec::new()) };
         let mut parameters = Parameters::default();
         let (table, condition) = (self.table(), self.visible(&runs, starts, &mut parameters));
         let sql = format!("SELECT DISTINCT toString(arrayJoin(attributes.keys)) FROM {table} WHERE {condition}");
         let statement = (&Statement { sql, parameters }, Shards::All);
         let keys = self.view.fetch_rows(statement, LOOKUP_BYTES_MAX, watch, |row| row.text().map(str::to_owned));
-        self.view.required(keys, watch).unwrap_or_default()
+        self.view.required(keys)
     }
 
     fn select(&self, selection: Selection<'_>, watch: &dyn FetchWatch) -> Option<Box<dyn ExternalPages>> {
@@ -108,7 +110,7 @@ impl ExternalRecords for Records {
         Some(Box::new(all.and(matches.sql, parameters)))
     }
 
-    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), DeleteFailure> {
+    fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), ExternalDeleteError> {
         let ids = sequences.iter().flat_map(|(collector, all)| all.iter().map(|sequence| (*collector, *sequence)));
         self.view.delete(ids, times, 0)
     }
@@ -158,7 +160,7 @@ impl Records {
 }
 
 impl ExternalPages for Pages {
-    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Option<Page> {
+    fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<Page, FetchError> {
         let (view, signal, statement) = (&self.records.view, self.records.signal, self.statement(request));
         let mut response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
         // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
@@ -168,7 +170,7 @@ impl ExternalPages for Pages {
         while !input.0.is_empty() {
             match Row::read(&mut input, signal) {
                 Some(row) => rows.push(row),
-                None if is_whole => return view.malformed("a record is invalid"),
+                None if is_whole => return Err(view.malformed("a record is invalid")),
                 None if rows.is_empty() => {
                     // One record is larger than a page. Ingestion limits its size.
                     return self.page(PageRequest { records_max: 1, bytes_max: u64::MAX, ..request }, watch);
@@ -177,14 +179,14 @@ impl ExternalPages for Pages {
             }
         }
         watch.note_fetch(&statement.sql, rows.len() as u64, response.bytes.len() as u64);
-        let Some((newest, oldest)) = rows.first().zip(rows.last()) else { return Some(Page::default()) };
+        let Some((newest, oldest)) = rows.first().zip(rows.last()) else { return Ok(Page::default()) };
         let times = TimeRange { start: Timestamp(oldest.time), end: Timestamp(newest.time.saturating_add(1)) };
         let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), times, watch)?;
         let batches = batches_of(signal, rows.iter().rev(), &|id| streams.get(&id).cloned());
-        let Some(batches) = batches else { return view.malformed("a record has an invalid value, or no stream") };
+        let Some(batches) = batches else { return Err(view.malformed("a record has an invalid value, or no stream")) };
         // A page that was ended by either limit may have a successor. Only a shorter one proves that no record is left.
         let may_follow = !is_whole || rows.len() == request.records_max;
-        Some(Page { batches, next: may_follow.then(|| oldest.position()) })
+        Ok(Page { batches, next: may_follow.then(|| oldest.position()) })
     }
 
     fn count(
@@ -193,7 +195,7 @@ impl ExternalPages for Pages {
         judge: Judge<'_>,
         watch: &dyn FetchWatch,
         take: TakeCounts<'_>,
-    ) -> Option<()> {
+    ) -> Result<(), FetchError> {
         super::counts::count(self, grouping, judge, watch, take)
     }
 
@@ -202,7 +204,7 @@ impl ExternalPages for Pages {
         longest: Longest,
         judge: Judge<'_>,
         watch: &dyn FetchWatch,
-    ) -> Option<(Box<dyn ExternalPages>, u64)> {
+    ) -> Result<(Box<dyn ExternalPages>, u64), FetchError> {
         super::counts::keep_longest(self, longest, judge, watch)
     }
 }
@@ -220,6 +222,7 @@ impl Pages {
             self.records
                 .view
                 .list_streams(self.starts, watch)
+                .ok()
                 .filter(|(_, are_all)| *are_all)
                 .map(|(streams, _)| streams)
         };

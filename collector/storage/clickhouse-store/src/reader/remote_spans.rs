@@ -34,16 +34,17 @@ impl ClickHouseStore {
         if runs.is_empty() || view.is_incomplete.load(Ordering::Relaxed) {
             return;
         }
-        view.fetch_portions(&statement(&view, &runs, lookup), LOOKUP_BYTES_MAX, watch, |input| {
+        let fetched = view.fetch_portions(&statement(&view, &runs, lookup), LOOKUP_BYTES_MAX, watch, |input| {
             let rows = input.whole_rows(|row| Row::read(row, Signal::Spans));
             let times = || rows.iter().map(|row| Timestamp(row.time));
-            let Some((start, end)) = times().min().zip(times().max()) else { return Some(0) };
+            let Some((start, end)) = times().min().zip(times().max()) else { return Ok(0) };
             let streams =
                 view.find_streams(rows.iter().map(|row| row.stream).collect(), TimeRange { start, end }, watch)?;
             let spans = decoded_spans(&rows, &|id| streams.get(&id).cloned());
-            take(&spans.or_else(|| view.malformed("a span has an invalid value, or no stream"))?);
-            Some(rows.len())
+            take(&spans.ok_or_else(|| view.malformed("a span has an invalid value, or no stream"))?);
+            Ok(rows.len())
         });
+        basics::ignore_error(fetched, "a failure is logged, and the calls stay unpaired");
     }
 }
 

@@ -17,13 +17,14 @@ use crate::sample_detail::{read_histogram, read_labels};
 use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, id_of};
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
+use engine::ExternalDeleteError;
 use engine::series::RowKinds;
-use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries};
+use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SeriesFetchError};
 use model::{
     CollectorId, Exemplar, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Sample, SampleValue, SeriesError,
     SeriesSelection, Telemetry, TimeRange,
 };
-use record_store::{DeleteFailure, FetchWatch};
+use record_store::{FetchError, FetchWatch};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -67,7 +68,7 @@ impl ExternalSeries for Series {
         selection: &SeriesSelection,
         kinds: RowKinds,
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<LabelSet>, SeriesError> {
+    ) -> Result<Vec<LabelSet>, SeriesFetchError> {
         self.listed(selection, kinds, watch)?.map_or(Ok(Vec::new()), |listed| self.labels_of(listed, watch))
     }
 
@@ -76,7 +77,7 @@ impl ExternalSeries for Series {
         label: Option<&str>,
         (selection, kinds): (&SeriesSelection, RowKinds),
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<Box<str>>, SeriesError> {
+    ) -> Result<Vec<Box<str>>, SeriesFetchError> {
         let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
         if listed.unchecked.is_empty() {
             return self
@@ -93,7 +94,7 @@ impl ExternalSeries for Series {
         series: &[LabelSet],
         ((first_ms, last_ms), kinds): ((i64, i64), RowKinds),
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<FetchedSeries>, SeriesError> {
+    ) -> Result<Vec<FetchedSeries>, SeriesFetchError> {
         let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
             return Ok(vec![FetchedSeries::default(); series.len()]);
         };
@@ -122,32 +123,25 @@ impl ExternalSeries for Series {
             let bytes_max = if count == 1 { SERIES_BYTES_MAX } else { SAMPLES_BYTES_MAX };
             let fits = count == 1 || statement.parameters.fit();
             let response = if fits {
-                self.0.fetch(&statement, Shards::All, bytes_max, &Waiting(watch)).map(Some)
+                self.0.fetch_whole(&statement, Shards::All, bytes_max, &Waiting(watch))
             } else {
-                Some(None)
+                Err(FetchError::TooLarge)
             };
             watch.worked(0)?;
-            let found = match response.map(|rows| rows.filter(|rows| rows.rest.is_none())) {
-                // The read has failed, and has marked the snapshot as incomplete.
-                None => None,
-                // In this arm and the next, the statement or its response was too large.
-                Some(None) if count == 1 => return Err(too_many("a series has too many samples in this range")),
-                Some(None) => {
-                    count = count.div_ceil(4);
-                    continue;
-                }
-                Some(Some(rows)) => {
-                    RowReader(&rows.bytes).all(read_series).or_else(|| self.0.malformed("a sample is invalid"))
-                }
-            };
-            // After a failure the snapshot is incomplete, and further reads would only wait for more of them.
-            let count = if found.is_some() { count } else { series.len() };
-            let mut found: HashMap<u64, FetchedSeries> = found.into_iter().flatten().collect();
+            if count > 1 && matches!(response, Err(FetchError::TooLarge)) {
+                count = count.div_ceil(4);
+                continue;
+            }
+            let response =
+                response.map_err(|error| series_error(error, "a series has too many samples in this range"))?;
+            let found =
+                RowReader(&response.bytes).all(read_series).ok_or_else(|| self.malformed("a sample is invalid"))?;
+            let mut found: HashMap<u64, FetchedSeries> = found.into_iter().collect();
             return Ok(series[..count].iter().map(|labels| found.remove(&id_of(labels)).unwrap_or_default()).collect());
         }
     }
 
-    fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), DeleteFailure> {
+    fn delete(&self, series: &BTreeSet<LabelSet>, (first_ms, last_ms): (i64, i64)) -> Result<(), ExternalDeleteError> {
         let Some((runs, mut range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
         // Other collectors end the totals that last grew within the range of the delete. A total may have grown after
         // its last stored sample, so the range extends to the requested end, but not into the future.
@@ -185,7 +179,7 @@ impl Series {
         selection: &'a SeriesSelection,
         kinds: RowKinds,
         watch: &dyn QueryWatch,
-    ) -> Result<Option<Listed<'a>>, SeriesError> {
+    ) -> Result<Option<Listed<'a>>, SeriesFetchError> {
         let Some((runs, range)) = self.runs_within(selection.first_ms, selection.last_ms) else { return Ok(None) };
         let mut parameters = Parameters::default();
         let [first, last] =
@@ -245,7 +239,7 @@ impl Series {
         label: Option<&str>,
         listed: &Listed<'_>,
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<Box<str>>, SeriesError> {
+    ) -> Result<Vec<Box<str>>, SeriesFetchError> {
         let mut parameters = listed.parameters.clone();
         let text = label.map_or_else(|| "arrayJoin(labels.keys)".to_owned(), |label| value_of(label, &mut parameters));
         let sql = format!("SELECT DISTINCT toString({text}) {}", listed.source);
@@ -256,7 +250,7 @@ impl Series {
         &self,
         Listed { source, parameters, unchecked }: Listed<'_>,
         watch: &dyn QueryWatch,
-    ) -> Result<Vec<LabelSet>, SeriesError> {
+    ) -> Result<Vec<LabelSet>, SeriesFetchError> {
         let sql = format!("SELECT labels {source} LIMIT 1 BY series");
         let mut texts: HashMap<Box<str>, Arc<str>> = HashMap::new();
         let mut intern = |text: &str| {
@@ -274,29 +268,39 @@ impl Series {
         Ok(all)
     }
 
-    /// None after a failure, which marks the snapshot as incomplete.
+    /// Fetches and decodes a list, and charges its response to the query meanwhile.
     fn rows<T>(
         &self,
         statement: &Statement,
         bytes_max: u64,
         watch: &dyn QueryWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
-    ) -> Result<Vec<T>, SeriesError> {
-        let response = self.0.fetch(statement, Shards::All, bytes_max, &Waiting(watch));
+    ) -> Result<Vec<T>, SeriesFetchError> {
+        let response = self.0.fetch_whole(statement, Shards::All, bytes_max, &Waiting(watch));
         watch.worked(0)?;
-        let Some(response) = response else { return Ok(Vec::new()) };
-        if response.rest.is_some() {
-            return Err(too_many("too many series match"));
-        }
+        let response = response.map_err(|error| series_error(error, "too many series match"))?;
         let bytes = isize::try_from(response.bytes.len()).unwrap_or(isize::MAX);
         watch.holds(bytes)?;
-        let rows = RowReader(&response.bytes).all(row).or_else(|| self.0.malformed("a series is invalid"));
-        watch.holds(-bytes).map(|()| rows.unwrap_or_default())
+        let rows = RowReader(&response.bytes).all(row).ok_or_else(|| self.malformed("a series is invalid"));
+        watch.holds(-bytes)?;
+        rows
+    }
+
+    /// Reports a response that cannot be used.
+    fn malformed(&self, why: &'static str) -> SeriesFetchError {
+        self.0.malformed(why);
+        SeriesFetchError::Failed
     }
 }
 
-fn too_many(what: &str) -> SeriesError {
-    SeriesError::Stopped(format!("{what}; use narrower selectors or a shorter range"))
+/// Series have no fallback for a response that is too large, so that stops the query with the message `too_large`.
+fn series_error(error: FetchError, too_large: &str) -> SeriesFetchError {
+    match error {
+        FetchError::TooLarge => {
+            SeriesError::Stopped(format!("{too_large}; use narrower selectors or a shorter range")).into()
+        }
+        FetchError::Cancelled | FetchError::Failed | FetchError::Unsupported => SeriesFetchError::Failed,
+    }
 }
 
 /// The SQL for the value of a label, which is empty for a series without it.

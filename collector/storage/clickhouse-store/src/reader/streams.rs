@@ -11,7 +11,7 @@ use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
 use engine::stream_text;
 use model::{Stream, TimeRange};
-use record_store::FetchWatch;
+use record_store::{FetchError, FetchWatch};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -27,28 +27,37 @@ pub(super) type StreamLists = HashMap<[u32; 2], Vec<u64>>;
 
 impl View {
     /// The streams with records in the hours of a range, and whether those are all.
-    pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Option<(Streams, bool)> {
-        let hours = [range.start, range.end].map(hour_of);
-        let known = self.stream_lists.lock().get(&hours).cloned();
-        let ids = known.or_else(|| {
-            let mut parameters = Parameters::default();
-            let within = self.streams_within(range, &mut parameters);
-            let statement =
-                Statement { sql: format!("SELECT DISTINCT stream {within} LIMIT {LISTED_STREAMS_MAX}"), parameters };
-            let ids = self.fetch_rows((&statement, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
-            let mut lists = self.stream_lists.lock();
-            if lists.len() < STREAM_LISTS_MAX {
-                lists.insert(hours, ids.clone());
-            }
-            Some(ids)
-        })?;
+    pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<(Streams, bool), FetchError> {
+        let ids = self.list_stream_ids(range, watch)?;
         // A list that has reached the limit may have been truncated.
         let are_all = ids.len() < LISTED_STREAMS_MAX;
-        Some((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
+        Ok((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
+    }
+
+    fn list_stream_ids(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<u64>, FetchError> {
+        let hours = [range.start, range.end].map(hour_of);
+        if let Some(ids) = self.stream_lists.lock().get(&hours) {
+            return Ok(ids.clone());
+        }
+        let mut parameters = Parameters::default();
+        let within = self.streams_within(range, &mut parameters);
+        let statement =
+            Statement { sql: format!("SELECT DISTINCT stream {within} LIMIT {LISTED_STREAMS_MAX}"), parameters };
+        let ids = self.fetch_rows((&statement, Shards::Reachable), LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
+        let mut lists = self.stream_lists.lock();
+        if lists.len() < STREAM_LISTS_MAX {
+            lists.insert(hours, ids.clone());
+        }
+        Ok(ids)
     }
 
     /// The streams with these ids, which have records in a range.
-    pub(super) fn find_streams(&self, ids: BTreeSet<u64>, range: TimeRange, watch: &dyn FetchWatch) -> Option<Streams> {
+    pub(super) fn find_streams(
+        &self,
+        ids: BTreeSet<u64>,
+        range: TimeRange,
+        watch: &dyn FetchWatch,
+    ) -> Result<Streams, FetchError> {
         let cache = self.shared.streams.lock();
         let cached = cache.tenants.get(&self.tenant);
         let mut found: Streams = ids.iter().filter_map(|id| Some((*id, cached?.get(id)?.clone()))).collect();
@@ -68,7 +77,7 @@ impl View {
             };
             let streams =
                 self.fetch_rows((&Statement { sql, parameters }, Shards::Reachable), LOOKUP_BYTES_MAX, watch, stream);
-            let streams = self.required(streams, watch)?;
+            let streams = self.required(streams)?;
             let mut cache = self.shared.streams.lock();
             if cache.text_bytes >= CACHED_STREAMS_BYTES_MAX {
                 *cache = StreamCache::default();
@@ -77,7 +86,7 @@ impl View {
             cache.tenants.entry(self.tenant.clone()).or_default().extend(streams.iter().cloned());
             found.extend(streams);
         }
-        Some(found)
+        Ok(found)
     }
 
     fn streams_within(&self, range: TimeRange, parameters: &mut Parameters) -> String {

@@ -45,7 +45,11 @@ impl Fetched {
             }
             stale => {
                 watch.holds(-signed(stale.map_or(0, |window| window.bytes)))?;
-                let series = snapshot.ask(|external| external.read(&list[*place..], wanted, watch))?;
+                let mut series = snapshot.ask(|external| external.read(&list[*place..], wanted, watch))?;
+                // The read has failed. Further reads would only wait for more failures, so the remaining series stay empty.
+                if series.is_empty() {
+                    series.resize(list.len() - place, FetchedSeries::default());
+                }
                 let bytes = series.iter().map(bytes_of).sum();
                 watch.holds(signed(bytes))?;
                 Window { list: list.clone(), wanted, first: *place, series, bytes }

@@ -194,11 +194,11 @@ impl Deletion {
         response: &mut MatchingResult,
     ) -> Result<(), ApiError> {
         let (Some(tenant), Some(times)) = (tenant, response.times) else { return Ok(()) };
-        if let Some(external) = snapshot.external() {
-            let range = TimeRange { start: times.0, end: Timestamp(times.1.0.saturating_add(1)) };
-            external.delete(&response.sequences, range).map_err(|(class, why)| ApiError::new(class, why))?;
-        }
-        let is_local = snapshot.external().is_none() || !snapshot.parts().is_empty();
+        let range = TimeRange { start: times.0, end: Timestamp(times.1.0.saturating_add(1)) };
+        snapshot
+            .delete_external(&response.sequences, range)
+            .map_err(|error| ApiError::new(error.class(), error.to_string()))?;
+        let is_local = !snapshot.has_external() || !snapshot.parts().is_empty();
         if let Some(sequences) = response.sequences.remove(&store.collector()).filter(|_| is_local) {
             store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
         }

@@ -261,7 +261,7 @@ impl Deletion {
 
 fn refused(error: &MetricStoreError) -> PrometheusError {
     let (class, why) = match error {
-        MetricStoreError::External(class, why) => return PrometheusError::new(*class, why.clone()),
+        MetricStoreError::External(error) => return PrometheusError::new(error.class(), error.to_string()),
         MetricStoreError::Search(_) => (error.class(), error.to_string()),
         MetricStoreError::Store(StoreError::TooManyDeleted { limit, .. }) => {
             (error.class(), format!("more than {limit} series match; use narrower selectors"))
