@@ -5,12 +5,11 @@
 //!
 //! Start at [`ArrivalCursor`].
 
-use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, Scan};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
 use model::{CollectorId, RecordPosition, TimeRange};
-use record_store::{CollectorView, RecordColumns, Snapshot};
+use record_store::{CollectorView, Snapshot};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -128,12 +127,8 @@ fn first_since(
 struct LowestSequence(Option<u64>);
 
 impl Accumulator for LowestSequence {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
-        let sequences = matches.columns().batch().sequences();
+        let sequences = matches.columns().sequences()?;
         self.0 = matches.rows().map(|row| sequences[row]).chain(self.0).min();
         Ok(())
     }

@@ -5,7 +5,7 @@
 
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::FoundRecord;
-use crate::pipeline::{Cell, View, touch_fields, touch_position};
+use crate::pipeline::{Cell, View, load_field};
 use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
@@ -102,19 +102,16 @@ struct Exporter<'a> {
 }
 
 impl Accumulator for Exporter<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     /// Adds all matches or none: after a failure the slice counts as unread.
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let positions = matches.positions()?;
         let (length, capacity) = (self.pending.len(), self.pending.capacity());
         if length + matches.count() > capacity {
             let more = FOUND_PER_RESERVATION.max(length).max(matches.count());
             held.take(((length + more - capacity) * size_of::<FoundRecord>()) as u64)?;
             self.pending.reserve_exact(more);
         }
-        self.pending.extend(matches.rows().map(|row| matches.found(row)));
+        self.pending.extend(matches.rows().map(|row| positions.found(row)));
         Ok(())
     }
 
@@ -159,7 +156,9 @@ impl Exporter<'_> {
                 ExportRow::Record(columns.record(found.row))
             }
             Some(fields) => {
-                touch_fields(columns, fields);
+                for field in fields {
+                    load_field(columns, field);
+                }
                 let view = View::stored(columns, found.row);
                 let cells: Result<Vec<Cell>, Stop> = fields.iter().map(|field| view.value(field, guard)).collect();
                 ExportRow::Cells(cells?)

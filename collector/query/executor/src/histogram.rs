@@ -7,7 +7,7 @@ use basics::{Reservation, Timestamp};
 use filter::limits::BUCKETS_MAX;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Level, Severity, TimeRange, TimeStep};
-use record_store::{RecordColumns, Snapshot, TimeSlots};
+use record_store::{Snapshot, TimeSlots};
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -170,16 +170,11 @@ impl ParallelAccumulator for BucketCounts<'_> {
 }
 
 impl Accumulator for BucketCounts<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-        columns.severity();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let times = &matches.columns().times()?[matches.slice.rows()];
+        let severities = &matches.columns().severity()?[matches.slice.rows()];
         self.allocate(guard)?;
         let (grid, levels, buckets) = (self.grid, &self.levels, &mut self.buckets[..]);
-        let times = &matches.columns().batch().times()[matches.slice.rows()];
-        let severities = &matches.columns().severity()[matches.slice.rows()];
         // Records of one stream follow each other in time, so most are in the bucket of the one before.
         let mut last = (1, 0, 0);
         matches.mask.for_each_row(|row| {

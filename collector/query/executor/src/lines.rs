@@ -19,7 +19,6 @@ pub use windows::Windows;
 
 use crate::limits::{FORWARD_SHARES, RESPONSE_COPIES};
 use crate::newest::{FoundRecord, Newest};
-use crate::pipeline::touch_position;
 use crate::result::bytes_at_most;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::search::{SearchResult, materialise};
@@ -28,7 +27,7 @@ use filter::{QueryError, QueryGuard, RowFilter, RowValues, Stop};
 use label_columns::{LabelColumns, Selected};
 use logql::{Change, Entry, Grouping, LabelSteps, Plan, Step};
 use model::{Field, Record, RecordPosition, TimeRange, Value};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use std::collections::BinaryHeap;
 
 /// The parameters of the query.
@@ -152,20 +151,20 @@ impl LineSteps {
         Ok(Some(entry))
     }
 
-    /// Builds the record of a match; `None` if its part is damaged.
+    /// Builds the record of a match.
     fn record(
         &mut self,
         matches: &Matches<'_>,
         row: usize,
         held: &mut Held<'_>,
         guard: &QueryGuard,
-    ) -> Result<Option<Record>, Stop> {
-        let bytes = bytes_at_most(&matches.columns(), row);
+    ) -> Result<Record, Stop> {
+        let bytes = matches.columns().read(|columns| bytes_at_most(&columns, row))?;
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
         let needed = bytes * RESPONSE_COPIES + logql::limits::MADE_BYTES_MAX as u64;
         held.take(needed.saturating_sub(self.scratch_bytes))?;
         self.scratch_bytes = self.scratch_bytes.max(needed);
-        Ok(Some(matches.columns().record(row)).filter(|_| !matches.is_damaged()))
+        Ok(matches.columns().record(row)?)
     }
 
     /// Whether a match passes every step.
@@ -179,7 +178,7 @@ impl LineSteps {
         if !self.steps.iter().any(|step| matches!(step, LineStep::Filter(_))) {
             return Ok(true);
         }
-        let Some(record) = self.record(matches, row, held, guard)? else { return Ok(false) };
+        let record = self.record(matches, row, held, guard)?;
         Ok(self.entry(&record, guard)?.is_some())
     }
 }
@@ -217,7 +216,7 @@ fn label_columns(plan: &Plan, grouping: Option<&Grouping>) -> Result<Option<Labe
     LabelSteps::of(plan, grouping).map(LabelColumns::new).transpose()
 }
 
-/// The matches that may pass every step, ascending, each with whether it is known to. Reads their positions.
+/// The matches that may pass every step, ascending, each with whether it is known to.
 fn candidates(
     columns: Option<&mut LabelColumns>,
     matches: &Matches<'_>,
@@ -230,10 +229,7 @@ fn candidates(
     let passed = selected.passed.iter().map(|row| (*row, are_all_filters));
     let mut rows: Vec<_> = passed.chain(selected.undecided.iter().map(|row| (*row, false))).collect();
     rows.sort();
-    if !rows.is_empty() {
-        touch_position(matches.columns());
-    }
-    Ok(if matches.is_damaged() { Vec::new() } else { rows })
+    Ok(rows)
 }
 
 struct NewestLines {
@@ -243,18 +239,17 @@ struct NewestLines {
 }
 
 impl Accumulator for NewestLines {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        if self.columns.is_none() {
-            touch_position(columns);
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.steps.steps.is_empty() {
             return self.newest.add(matches, held, guard);
         }
-        for (row, passes) in candidates(self.columns.as_mut(), matches, held, guard)?.into_iter().rev() {
-            let found = matches.found(row);
+        let rows = candidates(self.columns.as_mut(), matches, held, guard)?;
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let positions = matches.positions()?;
+        for (row, passes) in rows.into_iter().rev() {
+            let found = positions.found(row);
             let is_new_enough = self.floor().is_none_or(|floor| found.position > floor);
             if is_new_enough && (passes || self.steps.passes(matches, row, held, guard)?) {
                 self.newest.offer(found, guard)?;
@@ -277,15 +272,14 @@ struct OldestLines {
 }
 
 impl Accumulator for OldestLines {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        if self.columns.is_none() {
-            touch_position(columns);
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        for (row, passes) in candidates(self.columns.as_mut(), matches, held, guard)? {
-            let (found, is_full) = (matches.found(row), self.found.len() >= self.limit);
+        let rows = candidates(self.columns.as_mut(), matches, held, guard)?;
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let positions = matches.positions()?;
+        for (row, passes) in rows {
+            let (found, is_full) = (positions.found(row), self.found.len() >= self.limit);
             let is_too_new = is_full && self.found.peek().is_some_and(|newest| found > *newest);
             if is_too_new || !(passes || self.steps.passes(matches, row, held, guard)?) {
                 continue;

@@ -1,12 +1,11 @@
 //! Which records match, by their sequences: for callers that act on all of them, such as a delete.
 
 use crate::limits::SEQUENCES_PER_RESERVATION;
-use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, RecordPosition, TimeRange};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -100,16 +99,13 @@ impl ParallelAccumulator for MatchList<'_> {
 }
 
 impl Accumulator for MatchList<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
-        let (times, sequences) = (batch.times(), batch.sequences());
+        let columns = matches.columns();
+        let times = columns.times()?;
+        let sequences = columns.sequences()?;
         for row in matches.rows().take(self.limit.admit(matches.count())) {
             if self.limit.records_max.is_some() {
-                self.output.name(batch.collector(), sequences[row], guard)?;
+                self.output.name(columns.collector(), sequences[row], guard)?;
             }
             self.output.matched += 1;
             self.output.include_time(Timestamp(times[row]));

@@ -1,12 +1,10 @@
 //! The newest records found so far, up to a limit.
 
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches};
 use basics::Reservation;
 use filter::{QueryGuard, Stop};
 use model::RecordPosition;
-use record_store::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -84,14 +82,11 @@ impl Newest {
 }
 
 impl Accumulator for Newest {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let positions = matches.positions()?;
         for row in matches.rows_backwards() {
-            let may_follow = self.offer(matches.found(row), guard)?;
-            if !may_follow && matches.columns().batch().is_sorted() {
+            let may_follow = self.offer(positions.found(row), guard)?;
+            if !may_follow && matches.columns().is_sorted() {
                 break;
             }
         }

@@ -48,7 +48,7 @@ pub(crate) use parse::Parse;
 pub use rule::{Arrivals, GroupTexts, RuleRequest, RuleResult, rule_pipeline};
 pub use sliding::{SlidingRequest, sliding};
 pub(crate) use step::all_fields_of_filter;
-pub(crate) use view::{Base, Row, View, place_in, touch_position};
+pub(crate) use view::{Base, Row, View, load_field, load_fields, place_in};
 
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};
 use crate::scan::{Arrived, Held, Scan, Sources, Window};
@@ -58,7 +58,7 @@ use filter::{CutShort, QueryError, QueryGuard, Stop};
 use gather::{Target, make_rows, make_sorted_rows};
 use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use sort::Wanted;
 use stats::Stats;
 use std::collections::HashSet;
@@ -269,11 +269,6 @@ fn choose(columns: &mut Option<Vec<Arc<Field>>>, step: &RowStep) {
         (None, Some(columns)) => columns.retain(|field| !choice.left_out().contains(field)),
         (None, None) => {}
     }
-}
-
-/// Reads the columns that these fields may come from, so that damage is known before their values are used.
-pub(crate) fn touch_fields(columns: RecordColumns<'_>, fields: &[Field]) {
-    fields.iter().for_each(|field| view::touch(columns, field));
 }
 
 /// Refuses duplicate column names.

@@ -8,7 +8,6 @@
 use crate::found_rows::FoundRows;
 use crate::limits::PIPES_GRACE;
 use crate::newest::FoundRecord;
-use crate::pipeline::touch_position;
 use crate::result::ResultMemory;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
@@ -69,8 +68,8 @@ pub fn sample(
             rows.close_others();
             let columns = RecordColumns::of(&batch);
             memory.expect(&columns, row, guard)?;
-            let record = columns.record(row);
-            if scan.sources.is_damaged(found.source, &batch) { Ok(()) } else { each(&record, guard) }
+            let Ok(record) = scan.sources.record(found.source, columns, row) else { return Ok(()) };
+            each(&record, guard)
         })
     });
     let cut_short = scan.cut_short(Stop::first([progress.stop, read.err()]))?;
@@ -92,25 +91,22 @@ struct Lowest {
 }
 
 impl Accumulator for Lowest {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
-        let batch = matches.columns().batch();
+        let positions = matches.positions()?;
+        let sequences = matches.columns().sequences()?;
         // Without it, the records of several collectors that share a sequence would be drawn together.
-        let (sequences, salt) = (batch.sequences(), self.salts.get(&batch.collector()).copied().unwrap_or(0));
+        let salt = self.salts.get(&matches.columns().collector()).copied().unwrap_or(0);
         for row in matches.rows() {
             let rank = scrambled(sequences[row] ^ salt);
             if self.found.len() < self.limit {
                 // The heap grows by doubling, and is copied once when the workers are done.
                 held.take(3 * size_of::<(u64, FoundRecord)>() as u64)?;
-                self.found.push((rank, matches.found(row)));
+                self.found.push((rank, positions.found(row)));
             } else if let Some(mut highest) =
-                self.found.peek_mut().filter(|highest| rank <= highest.0 && (rank, matches.found(row)) < **highest)
+                self.found.peek_mut().filter(|highest| rank <= highest.0 && (rank, positions.found(row)) < **highest)
             {
-                *highest = (rank, matches.found(row));
+                *highest = (rank, positions.found(row));
             }
         }
         Ok(())

@@ -6,7 +6,7 @@
 //! - [`Scan::in_any_order`] runs on as many workers as are free, each with its own accumulator.
 //!
 //! Always true:
-//! - columns are read before the scan asks whether the part is damaged, because an unreadable column looks empty;
+//! - an unreadable column is an error for the accumulator, and the scan notices it even if the accumulator drops the error;
 //! - damage is always reported, and the rest of the damaged row group is not read;
 //! - sequences are compared within one collector only;
 //! - the guard is checked before each slice, and no lock is held then: the thread may be parked there.
@@ -19,6 +19,7 @@ mod held;
 mod plan;
 mod sources;
 
+pub(crate) use accumulator::Positions;
 pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
 pub use held::Held;
 pub(crate) use plan::Arrived;
@@ -299,19 +300,22 @@ impl Worker<'_> {
             guard.check()?;
             held.read_from(next.source);
             let mask = compiled.matches(next.slice(), next.candidates, guard)?;
-            let matches = Matches { slice: next.slice(), mask, source: next.source, sources };
-            if !mask.is_empty() {
-                accumulator.touch(matches.columns());
-            }
-            if !matches.is_damaged() {
+            let matches = Matches { slice: next.slice(), mask, source: next.source };
+            let added = match next.slice().columns().check() {
+                // The filter has met an unreadable column, so its matches mean nothing.
+                Err(unreadable) => Err(unreadable.into()),
+                Ok(()) if mask.is_empty() => Ok(()),
+                Ok(()) => accumulator.add(&matches, held, guard),
+            };
+            let is_damaged = sources.is_damaged(next.source, &next.batch);
+            // An unreadable column costs only its row group. Any other error ends the scan.
+            let is_skipped = is_damaged && added == Err(Stop::DAMAGED);
+            if !is_skipped {
                 progress.scanned += next.candidates.count() as u64;
                 progress.matched += mask.count() as u64;
-                if !mask.is_empty() {
-                    accumulator.add(&matches, held, guard)?;
-                }
+                added?;
             }
-            // Checked again, because `add` may have read more columns.
-            if matches.is_damaged() {
+            if is_damaged {
                 plan.give_up(&next);
                 continue;
             }

@@ -157,8 +157,7 @@ pub(crate) fn materialise(
             rows.close_others();
             if stop == Stop::OUT_OF_MEMORY { memory.expect(&columns, row, guard) } else { Err(stop) }
         })?;
-        let record = columns.record(row);
-        if !sources.is_damaged(found.source, &batch) {
+        if let Ok(record) = sources.record(found.source, columns, row) {
             memory.charge(&record);
             output.records.push(record);
         }

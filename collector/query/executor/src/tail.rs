@@ -7,7 +7,6 @@
 use crate::arrivals::ArrivalCursor;
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::FoundRecord;
-use crate::pipeline::touch_position;
 use crate::result::ResultMemory;
 use crate::scan::{Accumulator, Arrived, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use basics::Reservation;
@@ -93,21 +92,17 @@ impl ParallelAccumulator for Backlog {
 }
 
 impl Accumulator for Backlog {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
-        let (places, position) = (self.places.entry(batch.collector()).or_default(), batch.positions());
+        let positions = matches.positions()?;
+        let places = self.places.entry(matches.columns().collector()).or_default();
         for row in matches.rows() {
             if places.len() == places.capacity() && places.len() < self.places_max {
                 let more = FOUND_PER_RESERVATION.max(places.len());
                 held.take((more * size_of::<ArrivalPlace>() * 2) as u64)?;
                 places.reserve_exact(more);
             }
-            let position = position(row);
-            places.push(Reverse((position.sequence, FoundRecord { position, source: matches.source, row })));
+            let found = positions.found(row);
+            places.push(Reverse((found.position.sequence, found)));
             if places.len() > self.places_max {
                 places.pop();
             }
@@ -162,8 +157,7 @@ fn materialise(
             }
             result => result?,
         }
-        let record = columns.record(row);
-        if !sources.is_damaged(source, &batch) {
+        if let Ok(record) = sources.record(source, columns, row) {
             memory.charge(&record);
             output.records.push(record);
         }

@@ -15,4 +15,5 @@ mod results;
 mod sample_part;
 pub(crate) mod shredded;
 mod simulated_day;
+mod unreadable_columns;
 mod word_counts;

@@ -75,7 +75,7 @@ fn in_numbers(test: &TextTest, slice: Slice<'_>, candidates: RowBitmap, guard: &
     if rest.is_empty() {
         return Ok(passed);
     }
-    let in_rest = candidates.and_not(passed).try_retain(|row| {
+    let in_rest = candidates.and_not(passed).try_retain(|row| -> Result<bool, Stop> {
         for entry in rest.entries(start + row) {
             let has_it = match rest.kind(entry) {
                 ValueKind::Int | ValueKind::Double | ValueKind::Array | ValueKind::Map => {

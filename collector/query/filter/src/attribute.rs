@@ -184,7 +184,7 @@ fn in_rest(
         return Ok(found);
     }
     let start = slice.rows().start;
-    found.passed = candidates.try_retain(|row| {
+    found.passed = candidates.try_retain(|row| -> Result<bool, Stop> {
         let entries = rest.entries(start + row);
         guard.spend(entries.len() * WORK_PER_KEY)?;
         for entry in entries.filter(|entry| rest.key(*entry) == key) {

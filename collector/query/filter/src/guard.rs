@@ -249,6 +249,9 @@ impl Stop {
     /// A reservation was refused.
     pub const OUT_OF_MEMORY: Stop = Stop::CutShort(CutShort::Memory);
 
+    /// Stored data is unreadable. If an accumulator returns this for a column, the scan skips only the rest of that row group.
+    pub const DAMAGED: Stop = Stop::CutShort(CutShort::Damaged);
+
     /// The reason that the result gives.
     pub fn cut_short(self) -> Result<CutShort, QueryError> {
         match self {
@@ -256,6 +259,13 @@ impl Stop {
             // `GivenUp` only occurs with several workers, and the one that stopped first reports the reason.
             Stop::Cancelled | Stop::GivenUp => Err(QueryError::Cancelled),
         }
+    }
+}
+
+impl From<record_store::UnreadableColumn> for Stop {
+    #[inline]
+    fn from(_: record_store::UnreadableColumn) -> Stop {
+        Stop::DAMAGED
     }
 }
 

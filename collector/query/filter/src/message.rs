@@ -24,7 +24,7 @@ pub(crate) fn message(
         passed = passed.or(in_body_column(*column, test, slice, here, guard)?);
         others = others.and_not(here);
     }
-    let others = others.try_retain(|row| {
+    let others = others.try_retain(|row| -> Result<bool, Stop> {
         guard.spend(WORK_PER_VALUE + columns.line(start + row).len())?;
         let message = columns.message(start + row);
         Ok(!message.is_empty() && test.guarded_text(&message, guard)?)

@@ -15,7 +15,7 @@ use insights::Requests;
 use insights::traffic::OperationTables;
 use model::{Field, RecordField, Signal, SpanStatus, TimeRange};
 use record_store::traffic::{Classes, Durations};
-use record_store::{RecordColumns, Snapshot, SpanCounts, TimeSlots};
+use record_store::{Snapshot, SpanCounts, TimeSlots};
 
 /// How many of the earliest times [`count_matches`] returns.
 const FIRST_TIMES: usize = 8;
@@ -260,21 +260,16 @@ impl ParallelAccumulator for Counting {
 }
 
 impl Accumulator for Counting {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-        if let Some(spans) = columns.spans() {
-            spans.durations();
-            spans.statuses();
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (times, durations, slow_nanos) = (columns.batch().times(), spans.durations(), self.slow_nanos);
+        let times = columns.times()?;
+        let durations = spans.durations()?;
+        let statuses = spans.statuses()?;
+        let slow_nanos = self.slow_nanos;
         guard.spend(matches.count() * 4)?;
         for row in matches.rows() {
-            let (nanos, is_failed) = (durations[row], spans.status(row) == SpanStatus::Error);
+            let (nanos, is_failed) = (durations[row], statuses[row] == SpanStatus::Error.number());
             let side = self.side_at(Timestamp(times[row]));
             side.spans += 1;
             side.failed += u64::from(is_failed);
@@ -304,12 +299,8 @@ impl ParallelAccumulator for Times {
 }
 
 impl Accumulator for Times {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let times = matches.columns().batch().times();
+        let times = matches.columns().times()?;
         self.count += matches.count() as u64;
         self.first.extend(matches.rows().map(|row| times[row]));
         if self.first.len() > FIRST_TIMES {

@@ -20,8 +20,8 @@ use catalog::{Catalog, Entry, StatementColumns, TEXT_KEYS};
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{AddedAttribute, Filter, ServiceId, ServiceNames, SpanStatus, Stream, TimeRange, TraceId};
+use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Weight};
-use record_store::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -257,20 +257,17 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        let Some(spans) = columns.spans() else { return };
-        StatementColumns::of(columns);
-        _ = (columns.batch().times(), columns.batch().stream_indexes(), spans.durations(), spans.statuses());
-        spans.added(AddedAttribute::TraceState);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, batch) = (matches.columns(), matches.columns().batch());
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         guard.spend(matches.count() * 64)?;
-        let (statements, trace_states) = (StatementColumns::of(columns), spans.added(AddedAttribute::TraceState));
-        let (times, durations, statuses) = (batch.times(), spans.durations(), spans.statuses());
-        let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
+        let statements = columns.read(StatementColumns::of)?;
+        let trace_states = spans.added(AddedAttribute::TraceState)?;
+        let times = columns.times()?;
+        let durations = spans.durations()?;
+        let statuses = spans.statuses()?;
+        let stream_indexes = columns.stream_indexes()?;
+        let streams = columns.streams();
         for row in matches.rows() {
             let Some(number) = self.catalog.number_of(&statements, row, held, guard)? else { continue };
             let (time, nanos, weight) =
@@ -285,7 +282,9 @@ impl Accumulator for Reader {
             tally.times = (tally.times.0.min(time), tally.times.1.max(time));
             // Ids do not compress, so their column is read only in the few row groups that have a clearly slower call.
             if tally.slowest.is_none_or(|(slowest, ..)| nanos > slowest.saturating_add(slowest / 4)) {
-                tally.slowest = Some((nanos, time, columns.trace_id(row).filter(|_| !matches.is_damaged())));
+                // If the column is unreadable, the call lacks its trace, and the scan reports the damage.
+                let trace_id = columns.read(|columns| columns.trace_id(row)).unwrap_or_default();
+                tally.slowest = Some((nanos, time, trace_id));
             }
             let (_, service) = self.senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| {
                 more += 4 * ENTRY_BYTES;

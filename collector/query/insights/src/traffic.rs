@@ -16,8 +16,10 @@ use executor::scanning::{
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Environment, Field, Filter, RecordField, ServiceNames, Stream, TimeRange};
-use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
-use record_store::{FetchError, RecordColumns, Snapshot, SpanCounts, TimeSlots};
+use record_store::traffic::{
+    CallColumns, Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals,
+};
+use record_store::{FetchError, Snapshot, SpanCounts, TimeSlots};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -382,26 +384,26 @@ impl ParallelAccumulator for Reader<'_> {
 }
 
 impl Accumulator for Reader<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        self.counts.classifier.touch(columns);
-        match self.wanted {
-            Wanted::Calls => Calls::touch(columns),
-            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => Courses::touch(columns),
-            Wanted::Requests | Wanted::Operations(_) => {}
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 64)?;
         let (columns, Counts { classifier, totals, courses, calls }) = (matches.columns(), &mut self.counts);
-        let rows = classifier.classify(columns, matches.rows());
+        let Some(class_columns) = columns.read(|columns| classifier.read_columns(columns))? else { return Ok(()) };
         match self.wanted {
-            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => courses.add(columns, &classifier.classes, &rows),
-            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) if self.is_first => totals.add(columns, &rows),
-            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) => {}
-        }
-        if self.wanted == Wanted::Calls {
-            calls.add(columns, &classifier.classes, &rows);
+            Wanted::Courses(_) | Wanted::CoursesByPeer(_) => {
+                let trace_ids = columns.trace_ids()?;
+                let rows = classifier.classify(&class_columns, matches.rows());
+                courses.add(&class_columns, trace_ids, &classifier.classes, &rows);
+            }
+            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) => {
+                let ids = if self.wanted == Wanted::Calls { columns.read(CallColumns::read)? } else { None };
+                let rows = classifier.classify(&class_columns, matches.rows());
+                if self.is_first {
+                    totals.add(&class_columns, &rows);
+                }
+                if let Some(ids) = &ids {
+                    calls.add(&class_columns, ids, &classifier.classes, &rows);
+                }
+            }
         }
         // Charged after each slice, which has too few spans to overshoot by much.
         let more = self.counts.memory_bytes().saturating_sub(self.held);

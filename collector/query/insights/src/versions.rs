@@ -9,7 +9,7 @@ use executor::scanning::{
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{AttributeScope, Field, Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
-use record_store::{RecordColumns, Snapshot, SpanCounts};
+use record_store::{Snapshot, SpanCounts};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -159,16 +159,12 @@ impl ParallelAccumulator for Streams {
 }
 
 impl Accumulator for Streams {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-        columns.batch().stream_indexes();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
-        let (times, streams) = (batch.times(), batch.stream_indexes());
+        let columns = matches.columns();
+        let times = columns.times()?;
+        let streams = columns.stream_indexes()?;
         guard.spend(matches.count())?;
         matches.rows().for_each(|row| self.hear(times[row]));
-        self.note(batch.streams(), matches.rows().map(|row| (streams[row], times[row])), |bytes| held.take(bytes))
+        self.note(columns.streams(), matches.rows().map(|row| (streams[row], times[row])), |bytes| held.take(bytes))
     }
 }

@@ -17,7 +17,7 @@ use basics::Timestamp;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of};
 use executor::{CutShort, FieldsRequest, MatchingResult, QueryError, QueryGuard, fields};
 use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use std::collections::HashMap;
 use std::time::Duration;
 use text_index::{CharacterKind, character_kind};
@@ -395,15 +395,9 @@ struct Sample<'a> {
 }
 
 impl Accumulator for Sample<'_> {
-    /// The columns of a whole record are only known once it is read.
-    fn touch(&self, _columns: RecordColumns<'_>) {}
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         for row in matches.rows_backwards().take(NEAR_SAMPLE_RECORDS - self.records) {
-            let record = matches.columns().record(row);
-            if matches.is_damaged() {
-                break;
-            }
+            let record = matches.columns().record(row)?;
             for ((_, searched), words) in self.searched.iter().zip(&mut self.words) {
                 held.take(note_words(&record, searched, words, guard)?)?;
             }

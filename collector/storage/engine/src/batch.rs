@@ -388,6 +388,7 @@ impl Batch {
     }
 
     /// Why columns of this batch could not be read. Any result computed from the batch is then invalid.
+    #[inline]
     pub fn damage(&self) -> Option<&PartError> {
         match &self.columns {
             Columns::InMemory(_) | Columns::Written(_) => None,

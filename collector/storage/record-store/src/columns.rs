@@ -3,6 +3,10 @@
 //! Each signal has its own layout ([`logs`](crate::logs), [`spans`](crate::spans)). Columns that both have are read the same way;
 //! a column that a signal lacks is `None` or a substitute.
 
+mod checked;
+
+pub use checked::{CheckedColumns, CheckedSpans, MessageColumn, UnreadableColumn};
+
 use crate::{logs, spans};
 use arrow_array::{Array, FixedSizeBinaryArray, Int64Array, StringArray, UInt8Array, UInt32Array};
 use arrow_schema::{DataType, Field};
@@ -48,6 +52,8 @@ pub(crate) fn column(name: &str, data_type: DataType, storage: Storage) -> OwnCo
 const _: () = assert!(logs::COLUMNS != spans::COLUMNS);
 
 /// The columns of one batch. Each is looked up, and in a part read, when it is asked for.
+///
+/// An unreadable column yields blanks until [`RecordColumns::check`] reports it. Prefer [`CheckedColumns`].
 #[derive(Debug, Clone, Copy)]
 pub struct RecordColumns<'a> {
     batch: &'a Batch,
@@ -59,6 +65,18 @@ impl<'a> RecordColumns<'a> {
     pub fn of(batch: &'a Batch) -> RecordColumns<'a> {
         let signal = if batch.own_columns() == spans::COLUMNS { Signal::Spans } else { Signal::Logs };
         RecordColumns { batch, signal }
+    }
+
+    /// The same columns, with an error for one that cannot be read.
+    #[inline]
+    pub fn checked(self) -> CheckedColumns<'a> {
+        CheckedColumns(self)
+    }
+
+    /// Fails if a column that was used so far is unreadable.
+    #[inline]
+    pub fn check(&self) -> Result<(), UnreadableColumn> {
+        if self.batch.damage().is_some() { Err(UnreadableColumn) } else { Ok(()) }
     }
 
     /// The batch, with the columns that all telemetry has.
@@ -152,7 +170,7 @@ impl<'a> RecordColumns<'a> {
     }
 
     /// Reads the columns that [`RecordColumns::message`] uses.
-    pub fn touch_message(&self) {
+    pub fn load_messages(&self) {
         let may_be_empty = match self.batch.shredded() {
             Some(lines) => lines.load_other_messages(),
             None => self.body().value_offsets().windows(2).any(|ends| ends[0] == ends[1]),

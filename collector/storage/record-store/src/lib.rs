@@ -27,7 +27,9 @@ mod streams;
 pub mod traffic;
 
 pub use assemble::{NewRecords, ResolvedRecords, batches_of, first_sequence_of, position_of};
-pub use columns::{AddedColumn, RecordColumns, SpanView};
+pub use columns::{
+    AddedColumn, CheckedColumns, CheckedSpans, MessageColumn, RecordColumns, SpanView, UnreadableColumn,
+};
 pub use engine::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
 pub use engine::{
     LivePart, Missing, MissingData, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup,

@@ -23,9 +23,9 @@ mod pairing;
 mod totals;
 mod weight;
 
-pub use calls::{Calls, Link, Relation, Share, key_of, linked_keys};
+pub use calls::{CallColumns, Calls, Link, Relation, Share, key_of, linked_keys};
 pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
-pub use classifier::{Classifier, Detail, Names};
+pub use classifier::{ClassColumns, Classifier, Detail, Names};
 pub use courses::{Courses, EXAMPLE_NANOS_MIN, Slot, nanos_of_step, step_of};
 pub use durations::Durations;
 pub use families::{FAMILY_KEY_FACTOR, Family, Place, SpanMarker, SpanMarks, role};
@@ -115,16 +115,18 @@ impl SpanSummarizer {
     }
 
     fn add_rows(&mut self, columns: RecordColumns<'_>, rows: Range<usize>) {
+        let Some(ids) = CallColumns::read(columns) else { return };
+        let Some(columns) = &self.classifier.read_columns(columns) else { return };
         let mut rows = self.classifier.classify(columns, rows);
         self.operations.add(columns, &rows);
-        self.courses.add(columns, &self.classifier.classes, &rows);
+        self.courses.add(columns, ids.trace_ids, &self.classifier.classes, &rows);
         let classes = &mut self.classifier.classes;
         while self.nameless.len() < classes.len() {
             let class = u32::try_from(self.nameless.len()).expect("classes are limited");
             self.nameless.push(classes.without_name(class));
         }
         rows.iter_mut().for_each(|(_, class)| *class = self.nameless[*class as usize]);
-        self.calls.add(columns, classes, &rows);
+        self.calls.add(columns, &ids, classes, &rows);
     }
 }
 

@@ -8,7 +8,7 @@ use super::label_columns::{LabelColumns, Selected};
 use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
 use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
-use crate::pipeline::{self, View, place_in, touch_fields};
+use crate::pipeline::{self, View, load_fields, place_in};
 use crate::rollups::{self, CountedGroups};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
@@ -155,7 +155,7 @@ fn finish(
     }
     for (labels, (mut cells, mut samples)) in joined {
         let mut values = Vec::new();
-        let mut add = |window, figure: Figure| {
+        let mut add = |window, figure: Figure| -> Result<(), Stop> {
             guard.spend(WORK_PER_LINE)?;
             held.take(2 * size_of::<(u32, f64)>() as u64)?;
             values.push((window, figure.value(request.function, request.windows.length)));
@@ -361,15 +361,20 @@ impl<'a> Counter<'a> {
 
     #[expect(clippy::cast_precision_loss, reason = "a slice has fewer than 2^52 bytes")]
     fn add_columns(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, windows) = (matches.columns(), self.request.windows);
+        let windows = self.request.windows;
+        let times = matches.columns().times()?;
+        let streams = matches.columns().stream_indexes()?;
+        let severities = matches.columns().severity()?;
+        let columns = load_fields(matches, &self.fields)?;
         let batch = columns.batch();
-        let (times, streams, severities) = (batch.times(), batch.stream_indexes(), columns.severity());
         let are_of_streams = self.fields.iter().all(|field| match field {
             Field::Attribute(key) => place_in(batch, key) == KeyPlace::Streams,
             _ => *field == Field::ScopeName,
         });
         guard.spend(matches.count() * WORK_PER_LINE)?;
-        let bodies = (!self.counts_lines()).then(|| columns.bodies_of(matches.slice.rows()));
+        let bodies = matches
+            .columns()
+            .read(|columns| (!self.counts_lines()).then(|| columns.bodies_of(matches.slice.rows())))?;
         // Sorted so that rows with the same labels follow each other, and among them the rows of a cell.
         let alike = |row: usize| (streams[row], severities[row], if are_of_streams { 0 } else { row });
         let mut rows: Vec<_> =
@@ -377,9 +382,7 @@ impl<'a> Counter<'a> {
         rows.sort_unstable();
         for of_series in rows.chunk_by(|one, other| one.0 == other.0) {
             let series = self.series_of_row(columns, of_series[0].2, held, guard)?;
-            if matches.is_damaged() {
-                break;
-            }
+            columns.check()?;
             for of_cell in of_series.chunk_by(|one, other| one.1 == other.1) {
                 let value = match &bodies {
                     None => of_cell.len(),
@@ -393,7 +396,7 @@ impl<'a> Counter<'a> {
 
     /// Adds the matches of a plan with steps.
     fn add_steps(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (batch, counts_lines) = (matches.columns().batch(), self.counts_lines());
+        let counts_lines = self.counts_lines();
         let Some(columns) = &mut self.columns else {
             return self.add_entries(matches, &Selected::all(matches).undecided, held, guard);
         };
@@ -401,18 +404,16 @@ impl<'a> Counter<'a> {
         if columns.steps.grouped.is_none() || selected.passed.is_empty() {
             return self.add_entries(matches, &[selected.passed, selected.undecided].concat(), held, guard);
         }
-        let cells = self.request.windows.cells(batch);
-        let positions = matches!(self.request.function, RangeFunction::OfEach(_)).then(|| batch.positions());
-        if matches.is_damaged() {
-            return Ok(());
-        }
+        let cells = matches.columns().read(|stored| self.request.windows.cells(stored.batch()))?;
+        let needs_positions = matches!(self.request.function, RangeFunction::OfEach(_));
+        let positions = if needs_positions { Some(matches.positions()?) } else { None };
         guard.spend(selected.passed.len() * WORK_PER_LINE)?;
         let values = if counts_lines { vec![Some(1.0); selected.passed.len()] } else { columns.samples(&selected) };
         let series = columns.series(&selected, |labels| self.table.series(labels, held, guard))?;
         for ((&row, value), series) in selected.passed.iter().zip(values).zip(series) {
             let Some((value, cell)) = value.zip(cells(row)) else { continue };
             match &positions {
-                Some(position) => self.table.add_sample(series, (position(row), value), held)?,
+                Some(positions) => self.table.add_sample(series, (positions.at(row), value), held)?,
                 None => self.table.add(series, cell, value, held)?,
             }
         }
@@ -429,8 +430,8 @@ impl<'a> Counter<'a> {
     ) -> Result<(), Stop> {
         let CountRequest { grouping, function, windows, .. } = self.request;
         for &row in rows {
-            let Some(cell) = windows.cell(matches.columns().batch().times()[row]) else { continue };
-            let Some(record) = self.steps.record(matches, row, held, guard)? else { break };
+            let Some(cell) = windows.cell(matches.columns().times()?[row]) else { continue };
+            let record = self.steps.record(matches, row, held, guard)?;
             let Some(entry) = self.steps.entry(&record, guard)? else { continue };
             let value = match function {
                 RangeFunction::Count | RangeFunction::Rate => Some(1.0),
@@ -460,16 +461,6 @@ impl<'a> Counter<'a> {
 }
 
 impl Accumulator for Counter<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        // Steps read what they need, and check for damage themselves.
-        if self.needs_entries() {
-            return;
-        }
-        touch_fields(columns, &[Field::Time, Field::Service]);
-        touch_fields(columns, &self.fields);
-        columns.severity();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.needs_entries() { self.add_steps(matches, held, guard) } else { self.add_columns(matches, held, guard) }
     }

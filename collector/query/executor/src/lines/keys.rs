@@ -62,8 +62,8 @@ impl FoundKeys {
     }
 
     fn note_rows(&mut self, batch: &Batch, rows: impl Iterator<Item = usize>, guard: &QueryGuard) -> Result<(), Stop> {
+        let rest = RecordColumns::of(batch).checked().read(|columns| columns.batch().rest())?;
         batch.typed_column_keys().for_each(|key| self.0.note(key));
-        let rest = batch.rest();
         if rest.is_empty() {
             return guard.spend(WORK_PER_KEY);
         }
@@ -76,12 +76,8 @@ impl FoundKeys {
 }
 
 impl Accumulator for FoundKeys {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().rest();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
+        let batch = matches.slice.columns().batch();
         // The part could not be fetched when its streams were asked for.
         if self.1 != batch.streams().as_ptr().addr() {
             self.1 = batch.streams().as_ptr().addr();

@@ -96,14 +96,15 @@ impl LabelColumns {
         })
     }
 
-    /// Applies the filters. Nothing is selected from a damaged row group.
+    /// Applies the filters. Fails if a column that they need is unreadable.
     pub(super) fn select<'a>(
         &mut self,
         matches: &Matches<'a>,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<Selected<'a>, Stop> {
-        let batch = matches.columns().batch();
+        let columns = matches.slice.columns();
+        let batch = columns.batch();
         let Some((lines, number)) = batch.shredded().zip(batch.opened_number()) else {
             return Ok(Selected::all(matches));
         };
@@ -122,13 +123,14 @@ impl LabelColumns {
                 let is_used = self.steps.filters.get(step).is_none_or(|(_, labels)| labels.contains(&label));
                 if is_used && !selected.passed.is_empty() && !std::mem::replace(is_filled, true) {
                     guard.spend(selected.passed.len() * WORK_PER_LABEL)?;
-                    self.fill_keys(label, matches.columns(), &mut selected);
+                    self.fill_keys(label, columns, &mut selected);
                 }
             }
             self.apply_filter(step, &mut selected, guard)?;
         }
         self.charge(lines.skeletons().texts().len(), held)?;
-        Ok(if matches.is_damaged() { Selected::default() } else { selected })
+        columns.check()?;
+        Ok(selected)
     }
 
     /// The unwrapped value of each record that passed.

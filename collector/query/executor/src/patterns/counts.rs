@@ -16,9 +16,7 @@ use crate::summaries::{self, SummarizedPiece};
 use arrow_array::Array;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Field, Filter, RecordField, Signal, TimeRange};
-use record_store::{
-    PatternSummary, PatternText, RecordColumns, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, message_of,
-};
+use record_store::{PatternSummary, PatternText, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, message_of};
 use std::collections::HashMap;
 use text_index::Splitter;
 
@@ -201,10 +199,10 @@ impl<'a> ParallelAccumulator for Reader<'a, '_> {
 }
 
 impl Reader<'_, '_> {
-    /// Fills `found`. Messages may be read here, so the caller must check for damage afterwards.
+    /// Fills `found`. Messages are read only for rows without a known shape.
     fn find_shapes(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = matches.columns();
-        let stored = columns.batch().group().zip(columns.batch().shapes());
+        let stored = matches.columns().read(|columns| columns.batch().group().zip(columns.batch().shapes()))?;
+        let columns = matches.slice.columns();
         let part = stored.map(|(group, _)| self.tally.part(group.part_key(), held)).transpose()?;
         let mut list = None;
         for row in matches.rows() {
@@ -217,9 +215,7 @@ impl Reader<'_, '_> {
                         let list = list.get_or_insert_with(|| group.small_shape_list()).as_ref();
                         let text = list.and_then(|list| list.get(number as usize));
                         let text = text.unwrap_or_else(|| shape_of(&mut self.splitter, columns.line(row)));
-                        if matches.is_damaged() {
-                            break;
-                        }
+                        columns.check()?;
                         guard.spend(text.len())?;
                         self.tally.learn(part, number, text, held)?
                     }
@@ -232,7 +228,7 @@ impl Reader<'_, '_> {
             }
             self.found.push((row, shape));
         }
-        Ok(())
+        Ok(columns.check()?)
     }
 }
 
@@ -242,34 +238,25 @@ pub(super) fn shape_of<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str
 }
 
 impl Accumulator for Reader<'_, '_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        let batch = columns.batch();
-        batch.shapes();
-        batch.times();
-        batch.sequences();
-        batch.stream_indexes();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
+        let columns = matches.columns();
+        let times = columns.times()?;
+        let sequences = columns.sequences()?;
+        let streams = columns.stream_indexes()?;
         self.found.clear();
         self.find_shapes(matches, held, guard)?;
-        if matches.is_damaged() {
-            return Ok(());
-        }
-        let batch = matches.columns().batch();
-        let (times, sequences, streams) = (batch.times(), batch.sequences(), batch.stream_indexes());
         for (row, shape) in self.found.iter().copied() {
             let (time, sequence) = (times[row], sequences[row]);
-            let (cell_of, group) = (self.tally.grouping.cell_of, self.counted.get(&(batch.collector(), sequence)));
+            let (cell_of, group) = (self.tally.grouping.cell_of, self.counted.get(&(columns.collector(), sequence)));
             let cell = cell_of(time);
             if cell.is_none() && group.is_none() {
                 continue;
             }
-            let Some(counted) = self.tally.pattern(shape, &batch.streams()[streams[row] as usize], held)? else {
+            let Some(counted) = self.tally.pattern(shape, &columns.streams()[streams[row] as usize], held)? else {
                 continue;
             };
-            let (collector, source) = (batch.collector(), matches.source);
+            let (collector, source) = (columns.collector(), matches.source);
             counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
             if let (Some(cell), None) = (cell, group) {
                 counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;

@@ -98,7 +98,7 @@ impl<'a> Chunk<'a> {
 }
 
 impl<'a> ChunkReader<'a> {
-    /// Passes at most [`SLICE_RECORDS`] rows of a batch to `sink`. Passes nothing once the batch has reported damage.
+    /// Passes at most [`SLICE_RECORDS`] rows of a batch to `sink`. Fails at the first chunk that has met an unreadable column.
     pub(super) fn read(
         &self,
         columns: RecordColumns<'a>,
@@ -107,7 +107,8 @@ impl<'a> ChunkReader<'a> {
         sink: Sink<'_>,
     ) -> Result<(), Stop> {
         let sink: Sink<'_> = &mut |chunk| {
-            if chunk.rows.is_empty() || columns.batch().damage().is_some() { Ok(()) } else { sink(chunk) }
+            columns.check()?;
+            if chunk.rows.is_empty() { Ok(()) } else { sink(chunk) }
         };
         let mut unread = Vec::new();
         if let Some(mut chunk) = self.borrow(columns, rows.clone(), &mut unread, guard)? {

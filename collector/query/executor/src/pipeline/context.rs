@@ -8,12 +8,11 @@
 
 use super::cell::Cell;
 use super::gather::make_rows;
-use super::view::{Row, View, touch_position};
+use super::view::{Row, View};
 use crate::newest::FoundRecord;
 use crate::scan::{Accumulator, Held, Matches, Scan};
 use filter::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Stream, Value};
-use record_store::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::sync::Arc;
@@ -54,26 +53,22 @@ struct Gap {
 }
 
 impl Accumulator for ContextCollector {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-        columns.batch().stream_indexes();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
+        let columns = matches.columns();
+        let positions = matches.positions()?;
+        let streams = columns.stream_indexes()?;
         let places = match self.places_by_source.get(&matches.source) {
             Some(places) => places,
             None => {
-                held.take((batch.streams().len() * 2 * size_of::<Option<usize>>()) as u64)?;
-                let places = batch.streams().iter().map(|stream| timeline_of(&self.timelines, stream)).collect();
+                held.take((columns.streams().len() * 2 * size_of::<Option<usize>>()) as u64)?;
+                let places = columns.streams().iter().map(|stream| timeline_of(&self.timelines, stream)).collect();
                 self.places_by_source.entry(matches.source).or_insert(places)
             }
         };
         guard.spend(matches.slice.rows().len())?;
-        let streams = batch.stream_indexes();
         for row in matches.rows() {
             let Some(place) = places[streams[row] as usize] else { continue };
-            self.timelines[place].offer(matches.found(row), self.sides, held)?;
+            self.timelines[place].offer(positions.found(row), self.sides, held)?;
         }
         Ok(())
     }

@@ -78,10 +78,7 @@ impl First {
         }
         for row in (0..chunk.rows.len()).filter(|row| may_lead[leading.indexes[*row]]) {
             // Positions are read only for records that may be among the first.
-            let found = matches.found(chunk.rows[row]);
-            if matches.is_damaged() {
-                break;
-            }
+            let found = matches.positions()?.found(chunk.rows[row]);
             let cells = columns.iter().map(|column| column.cell(row));
             if let Some((last, last_found)) = &self.last {
                 let pairs = self.keys.iter().zip(cells.clone().zip(last));

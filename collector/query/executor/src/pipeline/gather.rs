@@ -189,20 +189,17 @@ impl ParallelAccumulator for Feed {
 }
 
 impl Accumulator for Feed {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        self.reads.touch(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = self.reads.load(matches)?;
         let Feed { steps, fields, target, matched, .. } = self;
-        let columns = matches.columns();
         // `add` returns whether to continue with the slice.
         let mut each_row = |add: &mut dyn FnMut(View<'_>, usize) -> Result<bool, Stop>| {
             for row in matches.rows_backwards() {
                 let mut view = View::stored(columns, row);
                 if run_all(steps, &mut view, guard)? {
                     let wants_more = add(view, row)?;
-                    *matched += u64::from(!matches.is_damaged());
+                    columns.check()?;
+                    *matched += 1;
                     if !wants_more {
                         break;
                     }
@@ -215,14 +212,14 @@ impl Accumulator for Feed {
                 each_row(&mut |view, _| patterns.add(&view, guard, held).map(|()| true))
             }
             Target::Newest(newest) => {
-                each_row(&mut |_, row| Ok(newest.offer(matches.found(row), guard)? || !columns.batch().is_sorted()))
+                let positions = matches.positions()?;
+                each_row(&mut |_, row| Ok(newest.offer(positions.found(row), guard)? || !columns.batch().is_sorted()))
             }
             Target::Sort(sorter) => each_row(&mut |view, _| {
                 sorter.add(view, guard, held)?;
-                if matches.is_damaged() {
-                    sorter.take_back();
-                }
-                Ok(!matches.is_damaged())
+                // The sorter keeps the whole record, which reads more columns than its keys.
+                columns.check().inspect_err(|_| sorter.take_back())?;
+                Ok(true)
             }),
             Target::Groups(groups) => {
                 let times = columns.batch().time_range();

@@ -74,7 +74,7 @@ impl Sorter {
     /// Records arrive in no order; equal ones sort newest first.
     pub(crate) fn finish(mut self, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
         let keys = &self.keys;
-        try_sort_by(&mut self.rows, |(left, left_row), (right, right_row)| {
+        try_sort_by(&mut self.rows, |(left, left_row), (right, right_row)| -> Result<_, Stop> {
             report_comparison(left, right, guard)?;
             Ok(by_keys(keys, left, right).then_with(|| Reverse(left_row.position).cmp(&Reverse(right_row.position))))
         })?;

@@ -2,12 +2,12 @@
 
 use super::fields::{Choice, leave_out};
 use super::parse::Parse;
-use super::view::{Base, Row, View, bytes_of_made, touch, touch_anywhere, touch_position};
+use super::view::{Base, Row, View, bytes_of_made, load_anywhere, load_fields};
 use crate::limits::RESPONSE_COPIES;
-use crate::scan::Held;
+use crate::scan::{Held, Matches};
 use filter::{QueryError, QueryGuard, RowFilter, Stop};
 use model::{Field, Filter, Pipe, TextTarget};
-use record_store::RecordColumns;
+use record_store::{RecordColumns, UnreadableColumn};
 
 /// Such a pipe, compiled.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub(crate) enum RowStep {
     Fields(Choice),
 }
 
-/// The columns that are read, so that damage is known before their values are used.
+/// What some pipes read of a record.
 #[derive(Debug, Default)]
 pub(crate) struct Reads {
     fields: Vec<Field>,
@@ -121,15 +121,15 @@ impl Reads {
         self.has_position = true;
     }
 
-    /// Reads the columns.
-    pub(crate) fn touch(&self, columns: RecordColumns<'_>) {
-        self.fields.iter().for_each(|field| touch(columns, field));
+    /// Like [`load_fields`], for all that the pipes read.
+    pub(crate) fn load<'a>(&self, matches: &Matches<'a>) -> Result<RecordColumns<'a>, UnreadableColumn> {
         if self.has_anywhere {
-            touch_anywhere(columns);
+            matches.columns().read(load_anywhere)?;
         }
         if self.has_position {
-            touch_position(columns);
+            matches.positions()?;
         }
+        load_fields(matches, &self.fields)
     }
 
     fn of_filter(filter: &Filter) -> Reads {

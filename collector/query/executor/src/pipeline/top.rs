@@ -103,7 +103,7 @@ impl Top {
             Best::new(self.count, |left, right| right[1].compare(&left[1]).then_with(|| left[0].compare(&right[0])));
         let mut row = Vec::with_capacity(2);
         // Returns the lowest count that can still be among the best. Most values are rarer, and are never built.
-        let mut offer = |value: Cell, count: u64| {
+        let mut offer = |value: Cell, count: u64| -> Result<u64, Stop> {
             let bytes = CANDIDATE_BYTES + value.bytes();
             row.extend([value, Cell::of_count(count)]);
             if best.offer(&mut row, guard)? {

@@ -5,14 +5,14 @@
 use super::cell::Cell;
 use crate::limits::RESPONSE_COPIES;
 use crate::result;
-use crate::scan::Held;
+use crate::scan::{Held, Matches};
 use basics::Timestamp;
 use engine::{Batch, BodySource, KeyPlace};
 use filter::{QueryGuard, RowValues, Stop, other_body_values, own_values_at, values_at_path};
 use model::{
     Amount, BodyPath, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
 };
-use record_store::RecordColumns;
+use record_store::{RecordColumns, UnreadableColumn};
 use std::sync::Arc;
 
 /// A field that a pipe made, and its value.
@@ -513,11 +513,24 @@ fn record_values(record: &Record, field: &Field) -> Vec<Value> {
     }
 }
 
-/// Reads the columns that a field may come from, so that damage is known before its values are used.
-pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
+/// The columns for [`View`]s that read these fields. A view picks its columns for each row, so all that it may pick are read here.
+pub(crate) fn load_fields<'a, 'f>(
+    matches: &Matches<'a>,
+    fields: impl IntoIterator<Item = &'f Field>,
+) -> Result<RecordColumns<'a>, UnreadableColumn> {
+    let columns = matches.slice.columns();
+    for field in fields {
+        load_field(columns, field);
+    }
+    columns.check()?;
+    Ok(columns)
+}
+
+/// Reads the columns that a field may come from.
+pub(crate) fn load_field(columns: RecordColumns<'_>, field: &Field) {
     let batch = columns.batch();
     match field {
-        Field::Scoped(_, key) => touch(columns, &Field::Attribute(key.clone())),
+        Field::Scoped(_, key) => load_field(columns, &Field::Attribute(key.clone())),
         Field::Time => {
             batch.times();
         }
@@ -527,7 +540,7 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
             columns.body_kinds();
             match batch.shredded() {
                 Some(lines) => field.load_others(lines),
-                None => touch(columns, &Field::Body),
+                None => load_field(columns, &Field::Body),
             }
         }
         Field::Body | Field::Record(RecordField::Name) => {
@@ -554,8 +567,8 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
             columns.spans().map(|spans| spans.durations());
         }
         Field::Record(RecordField::Message) => {
-            columns.touch_message();
-            touch(columns, &Field::Attribute(MESSAGE.into()));
+            columns.load_messages();
+            load_field(columns, &Field::Attribute(MESSAGE.into()));
         }
         Field::Record(_) => {
             columns.severity();
@@ -594,15 +607,9 @@ pub(crate) fn touch(columns: RecordColumns<'_>, field: &Field) {
     }
 }
 
-/// Reads the columns that give a record's position in the order.
-pub(crate) fn touch_position(columns: RecordColumns<'_>) {
-    columns.batch().times();
-    columns.batch().sequences();
-}
-
 /// Reads the columns that a term without a field is looked for in.
-pub(crate) fn touch_anywhere(columns: RecordColumns<'_>) {
-    touch(columns, &Field::Body);
+pub(crate) fn load_anywhere(columns: RecordColumns<'_>) {
+    load_field(columns, &Field::Body);
     columns.batch().string_attribute_columns().for_each(drop);
     columns.batch().number_attribute_columns().for_each(drop);
     columns.batch().rest();

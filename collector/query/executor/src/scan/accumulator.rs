@@ -1,20 +1,18 @@
-//! The part of a scan that each query writes for itself: which columns it needs, and what it keeps of the matches.
+//! The part of a scan that each query writes for itself: what it keeps of the matches.
 
-use super::{Held, Sources};
+use super::Held;
 use crate::newest::FoundRecord;
+use basics::Timestamp;
 use filter::{QueryGuard, RowBitmap, Slice, Stop};
-use model::RecordPosition;
-use record_store::RecordColumns;
+use model::{CollectorId, RecordPosition};
+use record_store::{CheckedColumns, UnreadableColumn};
 
 /// Collects the matches of a scan.
 pub trait Accumulator {
-    /// Reads the columns that `add` uses, so that the scan finds damage first.
-    fn touch(&self, columns: RecordColumns<'_>);
-
     /// Adds the matches of a slice; there is at least one. Memory is charged before it is allocated.
     ///
-    /// A column that few matches need may be read here instead of in `touch`. Nothing from it may be kept unless
-    /// [`Matches::is_damaged`] is false afterwards.
+    /// An [`UnreadableColumn`] is passed on with `?`. The scan then marks its result as incomplete, and continues with the next
+    /// row group.
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop>;
 
     /// Records that are not newer than this need not be read.
@@ -49,14 +47,13 @@ pub struct Matches<'a> {
     /// Counted from the start of the slice.
     pub(crate) mask: RowBitmap,
     pub(crate) source: usize,
-    pub(super) sources: &'a Sources,
 }
 
 impl<'a> Matches<'a> {
     /// The columns of the whole batch.
     #[inline]
-    pub fn columns(&self) -> RecordColumns<'a> {
-        self.slice.columns()
+    pub fn columns(&self) -> CheckedColumns<'a> {
+        self.slice.columns().checked()
     }
 
     /// How many matches there are.
@@ -85,14 +82,38 @@ impl<'a> Matches<'a> {
         if self.count() == all.len() { all.rev().collect() } else { self.rows_backwards().collect() }
     }
 
-    /// Where to find a row again. Reads the times and sequences.
-    pub(crate) fn found(&self, row: usize) -> FoundRecord {
-        FoundRecord { position: self.columns().batch().position(row), source: self.source, row }
+    /// Reads the times and sequences.
+    #[inline]
+    pub(crate) fn positions(&self) -> Result<Positions<'a>, UnreadableColumn> {
+        let columns = self.columns();
+        Ok(Positions {
+            times: columns.times()?,
+            sequences: columns.sequences()?,
+            collector: columns.collector(),
+            source: self.source,
+        })
+    }
+}
+
+/// The positions of the records of one source.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Positions<'a> {
+    times: &'a [i64],
+    sequences: &'a [u64],
+    collector: CollectorId,
+    source: usize,
+}
+
+impl Positions<'_> {
+    /// The position of a row in the order of results.
+    #[inline]
+    pub(crate) fn at(&self, row: usize) -> RecordPosition {
+        RecordPosition { time: Timestamp(self.times[row]), sequence: self.sequences[row], collector: self.collector }
     }
 
-    /// True when a column read so far is damaged. The damage is then reported.
+    /// Where to find a row again.
     #[inline]
-    pub fn is_damaged(&self) -> bool {
-        self.sources.is_damaged(self.source, self.columns().batch())
+    pub(crate) fn found(&self, row: usize) -> FoundRecord {
+        FoundRecord { position: self.at(row), source: self.source, row }
     }
 }

@@ -16,8 +16,10 @@ use engine::manifest::PartEntry;
 use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{CutShort, QueryGuard, Stop};
-use model::{CollectorId, Field, Filter, RecordPosition, TimeRange};
-use record_store::{Counts, FetchError, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TakeCounts, TimeSlots};
+use model::{CollectorId, Field, Filter, Record, RecordPosition, TimeRange};
+use record_store::{
+    Counts, FetchError, Grouping, Longest, RecordColumns, Snapshot, SpanCounts, TakeCounts, TimeSlots, UnreadableColumn,
+};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -480,6 +482,17 @@ impl Sources {
     pub(super) fn own_work(&self) -> Work {
         let read = BytesRead::of_this_thread().since(self.read_before.get());
         self.work.get().and(Work { index_bytes_read: read.index, record_bytes_read: read.records, ..Work::default() })
+    }
+
+    /// Builds a record of a source after the scan. An error is also noted for [`Sources::flaw`].
+    pub(crate) fn record(
+        &self,
+        source: usize,
+        columns: RecordColumns<'_>,
+        row: usize,
+    ) -> Result<Record, UnreadableColumn> {
+        let record = columns.record(row);
+        if self.is_damaged(source, columns.batch()) { Err(UnreadableColumn) } else { Ok(record) }
     }
 
     /// True when the source's batch has reported damage, which is then noted.

@@ -9,7 +9,7 @@
 
 use super::evaluate::{LeafReader, Leaves, SpanFacts, Trace};
 use super::ids::{ChosenTraces, newest};
-use super::outline::{Outline, repair_ids};
+use super::outline::{Outline, OutlineColumns, repair_ids};
 use super::{AROUND, Chosen, TracesOrder, TracesRequest, of_trace};
 use crate::limits::{CANDIDATES_MAX, ENTRY_BYTES, FETCHED_CANDIDATES_MAX, INDEXED_CANDIDATES_MAX, PIPES_GRACE};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
@@ -17,7 +17,7 @@ use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::{HashMap, HashSet};
 use model::{BinaryOperator, Field, Filter, RecordField, SpanExpr, Spanset, TimeRange, TraceId};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 
 /// Filters of a query whose rarity is compared.
 const FILTERS_COMPARED_MAX: usize = 4;
@@ -263,25 +263,20 @@ struct Gatherer<'a> {
 }
 
 impl Accumulator for Gatherer<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.trace_ids();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let (columns, first) = (matches.columns(), matches.slice.rows().start);
-        let Some(spans) = columns.spans() else { return Ok(()) };
         guard.spend(matches.count() * size_of::<[u8; 16]>())?;
-        let ids = columns.trace_ids();
-        let trace_of = |row| self.places.get(&<[u8; 16]>::try_from(ids.value(first + row)).ok()?).copied();
+        let ids = columns.trace_ids()?;
+        let trace_of = |row: usize| self.places.get(&ids[first + row]).copied();
         let rows = matches.mask.retain(|row| trace_of(row).is_some());
         if rows.is_empty() {
             return Ok(());
         }
-        Outline::touch(columns);
+        let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
         held.take(rows.count() as u64 * SPAN_BYTES)?;
         let places = u32::try_from(self.batch.facts.len()).map_err(|_| Stop::OUT_OF_MEMORY)?..;
-        let Some(bytes) = self.reader.read((matches, rows), &mut self.batch.facts, guard)? else { return Ok(()) };
-        let outline = |(row, place)| Outline { place, ..Outline::stored(columns, &spans, first + row) };
+        let bytes = self.reader.read((matches, rows), &mut self.batch.facts, guard)?;
+        let outline = |(row, place)| Outline { place, ..outlines.outline(first + row) };
         self.batch.spans.extend(rows.rows().filter_map(trace_of).zip(rows.rows().zip(places).map(outline)));
         held.take(bytes)
     }

@@ -10,7 +10,7 @@ use super::outline::Outline;
 use super::relations::Tree;
 use crate::compensated_sum::CompensatedSum;
 use crate::limits::SPANSETS_MAX;
-use crate::pipeline::{Cell, View, touch_fields};
+use crate::pipeline::{Cell, View, load_fields};
 use crate::scan::Matches;
 use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Stop};
 use model::{Aggregate, BinaryOperator, Field, Filter, RecordField, SpanExpr, SpanStatus, Spanset, Value};
@@ -77,20 +77,17 @@ impl<'q> Leaves<'q> {
 }
 
 impl LeafReader<'_> {
-    /// Adds the facts of some rows of a slice, and returns their bytes. `None` if a column is damaged.
+    /// Adds the facts of some rows of a slice, and returns their bytes.
     pub(super) fn read(
         &self,
         (matches, rows): (&Matches<'_>, RowBitmap),
         facts: &mut SpanFacts,
         guard: &QueryGuard,
-    ) -> Result<Option<u64>, Stop> {
-        let (columns, first) = (matches.columns(), matches.slice.rows().start);
+    ) -> Result<u64, Stop> {
+        let first = matches.slice.rows().start;
         let matched = self.compiled.iter().map(|filter| filter.matches(matches.slice, rows, guard));
         let matched = matched.collect::<Result<Vec<_>, _>>()?;
-        self.leaves.fields.iter().for_each(|field| touch_fields(columns, std::slice::from_ref(*field)));
-        if matches.is_damaged() {
-            return Ok(None);
-        }
+        let columns = load_fields(matches, self.leaves.fields.iter().copied())?;
         let mut bytes = 0;
         for place in rows.rows() {
             facts.matched.push(matched.iter().rfold(0, |bits, rows| bits << 1 | u64::from(rows.has(place))));
@@ -100,7 +97,7 @@ impl LeafReader<'_> {
                 facts.values.push(value);
             }
         }
-        Ok(Some(bytes + 2 * (rows.count() * size_of::<u64>()) as u64))
+        Ok(bytes + 2 * (rows.count() * size_of::<u64>()) as u64)
     }
 }
 

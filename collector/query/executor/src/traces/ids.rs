@@ -2,12 +2,11 @@
 
 use super::{Chosen, TracesRequest};
 use crate::limits::ENTRY_BYTES;
-use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::RecordPosition;
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
@@ -22,10 +21,6 @@ pub(super) struct ChosenTraces {
 }
 
 const NO_TRACE: [u8; 16] = [0; 16];
-
-fn trace_id_of(columns: RecordColumns<'_>, row: usize) -> [u8; 16] {
-    columns.trace_ids().value(row).try_into().expect("the column is that wide")
-}
 
 /// The traces with the newest matches. Reading stops when no newer one can follow.
 pub(super) fn newest(
@@ -57,15 +52,11 @@ struct Newest {
 }
 
 impl Accumulator for Newest {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.trace_ids();
-        touch_position(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
-        let columns = matches.columns();
+        let trace_ids = matches.columns().trace_ids()?;
+        let positions = matches.positions()?;
         for row in matches.rows() {
-            self.offer(trace_id_of(columns, row), columns.batch().position(row), held)?;
+            self.offer(trace_ids[row], positions.at(row), held)?;
         }
         // As soon as there are enough, older ones need not be read.
         if self.found.len() >= self.limit {
@@ -189,24 +180,18 @@ impl ParallelAccumulator for Slowest {
 }
 
 impl Accumulator for Slowest {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        if let Some(spans) = columns.spans() {
-            spans.durations();
-        }
-        columns.trace_ids();
-        columns.batch().times();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (durations, times) = (spans.durations(), columns.batch().times());
+        let durations = spans.durations()?;
+        let times = columns.times()?;
+        let trace_ids = columns.trace_ids()?;
         guard.spend(matches.count())?;
         for row in matches.rows() {
             if durations[row] < self.floor {
                 continue;
             }
-            let trace_id = trace_id_of(columns, row);
+            let trace_id = trace_ids[row];
             if trace_id == NO_TRACE {
                 continue;
             }

@@ -4,12 +4,11 @@
 //! kept is mostly still a tree. Copies of a span take one place. Of log records the newest are kept.
 
 use crate::newest::FoundRecord;
-use crate::pipeline::touch_position;
 use crate::scan::{Accumulator, Held, Matches};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
 use model::{RecordPosition, SpanId, SpanStatus};
-use record_store::RecordColumns;
+use record_store::{CheckedColumns, UnreadableColumn};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -60,29 +59,19 @@ impl Kept {
 }
 
 impl Accumulator for Kept {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        touch_position(columns);
-        if let Some(spans) = columns.spans() {
-            columns.span_ids();
-            spans.kinds();
-            spans.durations();
-            spans.statuses();
-            spans.parent_span_ids();
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
-        let spans = matches.columns().spans();
+        let positions = matches.positions()?;
+        let spans = RankColumns::read(matches.columns())?;
         for row in matches.rows_backwards() {
             let rank = spans.as_ref().map(|spans| SpanRank {
-                is_root: spans.parent_span_id(row).is_none(),
-                is_error: spans.status(row) == SpanStatus::Error,
-                duration_nanos: spans.durations()[row],
+                is_root: SpanId::new(spans.parent_ids[row]).is_none(),
+                is_error: spans.statuses[row] == SpanStatus::Error.number(),
+                duration_nanos: spans.durations[row],
             });
-            let found = matches.found(row);
+            let found = positions.found(row);
             let of_span =
-                spans.and_then(|spans| Some(Identity::Span(matches.columns().span_id(row)?, spans.kinds()[row])));
+                spans.as_ref().and_then(|spans| Some(Identity::Span(SpanId::new(spans.ids[row])?, spans.kinds[row])));
             let candidate = (rank, found.position.time, of_span.unwrap_or(Identity::Position(found.position)));
             if let Some(copy) = self.found.get_mut(&candidate) {
                 *copy = found.max(*copy);
@@ -105,5 +94,28 @@ impl Accumulator for Kept {
     fn floor(&self) -> Option<RecordPosition> {
         let ((rank, ..), least) = self.found.first_key_value()?;
         (self.has_left_out && rank.is_none()).then_some(least.position)
+    }
+}
+
+/// The columns that rank and identify spans.
+struct RankColumns<'a> {
+    ids: &'a [[u8; 8]],
+    parent_ids: &'a [[u8; 8]],
+    kinds: &'a [u8],
+    statuses: &'a [u8],
+    durations: &'a [i64],
+}
+
+impl<'a> RankColumns<'a> {
+    /// `None` for log records.
+    fn read(columns: CheckedColumns<'a>) -> Result<Option<RankColumns<'a>>, UnreadableColumn> {
+        let Some(spans) = columns.spans() else { return Ok(None) };
+        Ok(Some(RankColumns {
+            ids: columns.span_ids()?,
+            parent_ids: spans.parent_span_ids()?,
+            kinds: spans.kinds()?,
+            statuses: spans.statuses()?,
+            durations: spans.durations()?,
+        }))
     }
 }

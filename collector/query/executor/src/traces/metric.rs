@@ -7,7 +7,7 @@
 
 use super::candidates::{Candidates, each_candidate, needed_for};
 use super::evaluate::{Figure, LeafReader, Leaves, SpanFacts, Trace, joined};
-use super::outline::Outline;
+use super::outline::{Outline, OutlineColumns};
 use crate::limits::{ENTRY_BYTES, INDEXED_CANDIDATES_MAX, PIPES_GRACE, TRACE_SERIES_MAX};
 use crate::lines::Windows;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, scan_all};
@@ -15,7 +15,7 @@ use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::HashMap;
 use model::{Aggregate, Filter, MetricFunction, MetricStage, SpanExpr, Spanset, TimeRange, TraceMetric, Value};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 
 /// The other side of `&&` may be this far outside of the range, and still make its trace a candidate.
 const CANDIDATE_MARGIN: std::time::Duration = std::time::Duration::from_secs(600);
@@ -237,20 +237,16 @@ struct Counter<'q> {
 }
 
 impl Accumulator for Counter<'_> {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        Outline::touch(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, mut facts) = (matches.columns(), SpanFacts::default());
-        let Some(view) = columns.spans().filter(|_| !self.table.has_too_many) else { return Ok(()) };
-        let Some(bytes) = self.reader.read((matches, matches.mask), &mut facts, guard)? else { return Ok(()) };
+        if self.table.has_too_many {
+            return Ok(());
+        }
+        let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
+        let mut facts = SpanFacts::default();
+        let bytes = self.reader.read((matches, matches.mask), &mut facts, guard)?;
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX) + matches.count() * size_of::<Outline>())?;
-        let spans: Vec<_> = matches
-            .rows()
-            .zip(0..)
-            .map(|(row, place)| Outline { place, ..Outline::stored(columns, &view, row) })
-            .collect();
+        let spans: Vec<_> =
+            matches.rows().zip(0..).map(|(row, place)| Outline { place, ..outlines.outline(row) }).collect();
         // No expression looks beyond its span, so these need not be of one trace.
         let all = Trace::new(&spans, self.leaves, &facts);
         let selected = (0..spans.len()).filter(|span| all.holds(self.condition, *span, &[]));

@@ -4,8 +4,9 @@
 //!
 //! Start at [`repair_ids`].
 
-use model::{CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
-use record_store::{RecordColumns, SpanView};
+use crate::scan::{Matches, Positions};
+use model::{AddedAttribute, AddedAttributes, CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
+use record_store::UnreadableColumn;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -30,6 +31,57 @@ pub(super) struct Outline {
     pub(super) stream: Arc<Stream>,
 }
 
+/// The columns of a batch that outlines are made of.
+pub(super) struct OutlineColumns<'a> {
+    positions: Positions<'a>,
+    ids: &'a [[u8; 8]],
+    parent_ids: &'a [[u8; 8]],
+    durations: &'a [i64],
+    kinds: &'a [u8],
+    statuses: &'a [u8],
+    added_sets: &'a [u8],
+    streams: &'a [Arc<Stream>],
+    stream_indexes: &'a [u32],
+}
+
+impl<'a> OutlineColumns<'a> {
+    /// `None` for log records.
+    pub(super) fn read(matches: &Matches<'a>) -> Result<Option<OutlineColumns<'a>>, UnreadableColumn> {
+        let columns = matches.columns();
+        let Some(spans) = columns.spans() else { return Ok(None) };
+        Ok(Some(OutlineColumns {
+            positions: matches.positions()?,
+            ids: columns.span_ids()?,
+            parent_ids: spans.parent_span_ids()?,
+            durations: spans.durations()?,
+            kinds: spans.kinds()?,
+            statuses: spans.statuses()?,
+            added_sets: spans.added_sets()?,
+            streams: columns.streams(),
+            stream_indexes: columns.stream_indexes()?,
+        }))
+    }
+
+    pub(super) fn outline(&self, row: usize) -> Outline {
+        let position = self.positions.at(row);
+        let is_error = self.statuses[row] == SpanStatus::Error.number();
+        let is_status_derived = AddedAttributes(self.added_sets[row]).has(AddedAttribute::Failure);
+        Outline {
+            id: SpanId::new(self.ids[row]),
+            parent: SpanId::new(self.parent_ids[row]),
+            start: position.time.0,
+            duration: self.durations[row],
+            arrival: (position.sequence, position.collector),
+            kind: SpanKind::from_number(self.kinds[row].into()),
+            is_error,
+            is_sent_error: is_error && !is_status_derived,
+            is_match: false,
+            place: 0,
+            stream: self.streams[self.stream_indexes[row] as usize].clone(),
+        }
+    }
+}
+
 /// The first of these attributes of a resource tells the instances of a service apart.
 const INSTANCE_KEYS: [&str; 4] = ["service.instance.id", "k8s.pod.name", "host.name", "container.id"];
 
@@ -50,40 +102,6 @@ impl Outline {
             place: 0,
             stream: record.stream.clone(),
         })
-    }
-
-    /// Reads the columns of [`Outline::stored`], and the trace ids.
-    pub(super) fn touch(columns: RecordColumns<'_>) {
-        let batch = columns.batch();
-        batch.times();
-        batch.sequences();
-        batch.stream_indexes();
-        columns.trace_ids();
-        columns.span_ids();
-        if let Some(spans) = columns.spans() {
-            spans.durations();
-            spans.statuses();
-            spans.added_sets();
-            spans.kinds();
-            spans.parent_span_ids();
-        }
-    }
-
-    pub(super) fn stored(columns: RecordColumns<'_>, spans: &SpanView<'_>, row: usize) -> Outline {
-        let batch = columns.batch();
-        Outline {
-            id: columns.span_id(row),
-            parent: spans.parent_span_id(row),
-            start: batch.times()[row],
-            duration: spans.durations()[row],
-            arrival: (batch.sequences()[row], batch.collector()),
-            kind: spans.kind(row),
-            is_error: spans.status(row) == SpanStatus::Error,
-            is_sent_error: spans.sent_status(row) == SpanStatus::Error,
-            is_match: false,
-            place: 0,
-            stream: batch.streams()[batch.stream_indexes()[row] as usize].clone(),
-        }
     }
 
     /// True when it is the outline of this record.

@@ -1,13 +1,12 @@
 //! A one-line summary of a trace: where it began, how long it took, which services took part, and what failed.
 
 use super::clocks::{ClockSkew, Clocks};
-use super::outline::{Outline, repair_ids};
+use super::outline::{Outline, OutlineColumns, repair_ids};
 use crate::limits::{ENTRY_BYTES, OUTLINES_MAX};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, ServiceId, ServiceNames, SpanId, TraceId};
-use record_store::RecordColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -282,31 +281,27 @@ impl ParallelAccumulator for Summaries {
 }
 
 impl Accumulator for Summaries {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        Outline::touch(columns);
-        columns.body();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
-        let Some(spans) = columns.spans() else { return Ok(()) };
+        let Some(outlines) = OutlineColumns::read(matches)? else { return Ok(()) };
+        let trace_ids = columns.trace_ids()?;
+        let stream_indexes = columns.stream_indexes()?;
+        let names = columns.body()?;
         let wanted = self.compiled.matches(matches.slice, matches.mask, guard)?;
-        if matches.is_damaged() {
-            return Ok(());
-        }
-        let (batch, first) = (columns.batch(), matches.slice.rows().start);
+        matches.slice.columns().check()?;
+        let first = matches.slice.rows().start;
         let mut last: Option<(u32, ServiceId)> = None;
         for place in matches.mask.rows() {
             let row = first + place;
-            let trace_id: [u8; 16] = columns.trace_ids().value(row).try_into().expect("the column is that wide");
+            let trace_id = trace_ids[row];
             if !self.drafts.contains_key(&trace_id) {
                 held.take(DRAFT_BYTES)?;
             }
             let draft = self.drafts.entry(trace_id).or_default();
-            let stream = batch.stream_indexes()[row];
+            let stream = stream_indexes[row];
             // Records of one stream follow each other.
             last.take_if(|(known, _)| *known != stream);
-            let (_, service) = &*last.get_or_insert_with(|| (stream, batch.streams()[stream as usize].service_id()));
+            let (_, service) = &*last.get_or_insert_with(|| (stream, columns.streams()[stream as usize].service_id()));
             let service_bytes =
                 size_of::<ServiceId>() + service.name.len() + service.namespace.len() + service.k8s_namespace.len();
             // A sender may name a different service in each span.
@@ -315,8 +310,8 @@ impl Accumulator for Summaries {
                 // Also for its place among the names, and its label.
                 held.take(3 * (ENTRY_BYTES + service_bytes as u64))?;
             }
-            let start = batch.times()[row];
-            let span = Outline { is_match: wanted.has(place), ..Outline::stored(columns, &spans, row) };
+            let span = Outline { is_match: wanted.has(place), ..outlines.outline(row) };
+            let Outline { id: span_id, start, .. } = span;
             draft.add(&span, service);
             let rank = Rank::of(&span);
             // Outlines leave most of the memory to the rest of the query.
@@ -326,11 +321,10 @@ impl Accumulator for Summaries {
                 draft.outlines.push(span);
             }
             if draft.would_be_named_by(rank) {
-                let name = columns.body().value(row);
+                let name = names.value(row);
                 let bytes = (service_bytes + name.len()) as u64;
                 held.take(bytes.saturating_sub(draft.name_bytes))?;
                 draft.name_bytes = draft.name_bytes.max(bytes);
-                let span_id = columns.span_id(row);
                 let root = RootSpan { span_id, service: "".into(), name: name.into(), start: Timestamp(start) };
                 draft.named_by = Some((rank, service.clone(), root));
             }

@@ -7,8 +7,8 @@ use basics::TextHash;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
 use model::{Field, Filter, Level, Severity, TimeRange, Value};
+use record_store::Snapshot;
 use record_store::traffic::key_of;
-use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -76,27 +76,23 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.span_ids();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, span_ids) = (matches.columns(), matches.columns().span_ids());
-        let rows: Vec<usize> = matches.rows().filter(|row| span_ids.value(*row) != [0; 8]).collect();
+        let columns = matches.columns();
+        let span_ids = columns.span_ids()?;
+        let rows: Vec<usize> = matches.rows().filter(|row| span_ids[*row] != [0; 8]).collect();
         if rows.is_empty() {
             return guard.spend(matches.count());
         }
         held.take((rows.len() * 3 * size_of::<SampledLine>()) as u64)?;
-        columns.touch_message();
-        let (trace_ids, times, severities) = (columns.trace_ids(), columns.batch().times(), columns.severity());
-        let source_lines = Attributes::of(columns.batch(), &LINE_KEYS);
-        if matches.is_damaged() {
-            return Ok(());
-        }
+        let messages = columns.messages()?;
+        let trace_ids = columns.trace_ids()?;
+        let times = columns.times()?;
+        let severities = columns.severity()?;
+        let source_lines = columns.read(|columns| Attributes::of(columns.batch(), &LINE_KEYS))?;
         for row in rows {
-            let Some(span_key) = key_of(trace_ids.value(row), span_ids.value(row)) else { continue };
-            guard.spend(columns.message_work(row))?;
-            let message = columns.message(row);
+            let Some(span_key) = key_of(&trace_ids[row], &span_ids[row]) else { continue };
+            guard.spend(messages.work(row))?;
+            let message = messages.value(row);
             let beginning = &message[..message.floor_char_boundary(BEGINNING_BYTES)];
             let statement = statement_of(beginning, source_lines.values(row).next().map(|(_, line)| line));
             if let Entry::Vacant(unknown) = self.statements.entry(statement) {

@@ -1,11 +1,10 @@
 //! Reads the columns of the spans of a sample.
 
-use engine::{AttributeColumn, Batch};
+use engine::{AttributeColumn, Batch, RestColumn};
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop};
 use model::{AddedAttribute, SpanKind, Value};
-use record_store::RecordColumns;
-use record_store::traffic::{Classifier, Detail, Names, key_of, linked_keys};
+use record_store::traffic::{ClassColumns, Classifier, Detail, Names, key_of, linked_keys};
 
 /// The memory of a span while it is read, and with its places in the sample's tables.
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
@@ -86,7 +85,7 @@ pub(super) fn number_of(all: &mut Vec<(&'static str, Box<str>)>, exception: (&'s
 
 /// The columns of a batch that hold some attributes.
 pub(super) struct Attributes<'a> {
-    batch: &'a Batch,
+    rest: RestColumn<'a>,
     keys: &'static [&'static str],
     columns: Vec<(usize, AttributeColumn<'a>)>,
 }
@@ -96,14 +95,13 @@ impl<'a> Attributes<'a> {
     pub(super) fn of(batch: &'a Batch, keys: &'static [&'static str]) -> Attributes<'a> {
         let columns =
             |(number, key): (usize, &&'static str)| batch.attribute_columns(key).map(move |one| (number, one));
-        batch.rest();
-        Attributes { batch, keys, columns: keys.iter().enumerate().flat_map(columns).collect() }
+        Attributes { rest: batch.rest(), keys, columns: keys.iter().enumerate().flat_map(columns).collect() }
     }
 
     /// The values of a record, each with the index of its key.
     pub(super) fn values(&self, row: usize) -> impl Iterator<Item = (usize, Value)> {
         let typed = self.columns.iter().filter(move |(_, column)| column.is_present(row));
-        let rest = self.batch.rest();
+        let rest = &self.rest;
         let in_rest = rest.entries(row).filter_map(move |entry| {
             Some((self.keys.iter().position(|key| *key == rest.key(entry))?, rest.value(entry)))
         });
@@ -135,35 +133,26 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        self.classifier.touch(columns);
-        columns.trace_ids();
-        columns.span_ids();
-        Attributes::of(columns.batch(), &STATUS_KEYS);
-        Attributes::of(columns.batch(), &SCHEDULED_KEYS);
-        Attributes::of(columns.batch(), &ERROR_TYPE_KEYS);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 128)?;
-        let (columns, batch) = (matches.columns(), matches.columns().batch());
+        let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let rows = self.classifier.classify(columns, matches.rows());
+        let Some(class_columns) = columns.read(|columns| self.classifier.read_columns(columns))? else { return Ok(()) };
+        let ClassColumns { times, durations, parent_ids, .. } = class_columns;
+        let trace_ids = columns.trace_ids()?;
+        let span_ids = columns.span_ids()?;
+        let statuses = columns.read(|columns| Attributes::of(columns.batch(), &STATUS_KEYS))?;
+        let scheduled = columns.read(|columns| Attributes::of(columns.batch(), &SCHEDULED_KEYS))?;
+        let error_types = columns.read(|columns| Attributes::of(columns.batch(), &ERROR_TYPE_KEYS))?;
+        let rows = self.classifier.classify(&class_columns, matches.rows());
         let classes = &self.classifier.classes;
-        let [statuses, scheduled, error_types] =
-            [&STATUS_KEYS[..], &SCHEDULED_KEYS, &ERROR_TYPE_KEYS].map(|keys| Attributes::of(batch, keys));
         // Events and links are long, and few spans need them.
-        let events =
-            rows.iter().any(|(_, class)| classes[*class].is_error).then(|| spans.added(AddedAttribute::Events));
+        let has_errors = rows.iter().any(|(_, class)| classes[*class].is_error);
+        let events = if has_errors { Some(spans.added(AddedAttribute::Events)?) } else { None };
         let has_consumers = rows.iter().any(|(_, class)| classes[*class].kind == SpanKind::Consumer);
-        let links = has_consumers.then(|| spans.added(AddedAttribute::Links));
-        if matches.is_damaged() {
-            return Ok(());
-        }
-        let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
-        let (times, durations) = (batch.times(), spans.durations());
+        let links = if has_consumers { Some(spans.added(AddedAttribute::Links)?) } else { None };
         for (row, class) in rows {
-            let (of, trace_id) = (&classes[class], trace_ids.value(row));
+            let (of, trace_id) = (&classes[class], &trace_ids[row]);
             let is_consumer = of.kind == SpanKind::Consumer;
             let exception = events.as_ref().filter(|_| of.is_error).and_then(|events| {
                 events.text(row).and_then(exception_in).or_else(|| error_types.values(row).find_map(error_type))
@@ -172,9 +161,9 @@ impl Accumulator for Reader {
             // Only the status of a request or of a failed call is looked at.
             let has_status = of.kind == SpanKind::Server || of.is_error;
             self.spans.push(SampledSpan {
-                trace_id: trace_id.try_into().expect("the column is that wide"),
-                key: key_of(trace_id, span_ids.value(row)),
-                parent_key: key_of(trace_id, parent_ids.value(row)),
+                trace_id: *trace_id,
+                key: key_of(trace_id, &span_ids[row]),
+                parent_key: key_of(trace_id, &parent_ids[row]),
                 link_key: links.and_then(|links| linked_keys(links).pop()),
                 start: times[row],
                 nanos: durations[row].max(0),

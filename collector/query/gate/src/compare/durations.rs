@@ -6,7 +6,7 @@ use crate::limits::{EVIDENCE_MIN, SLOW_OPERATIONS_COUNTED_MAX};
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Filter, TimeRange, UNNAMED_SERVICE};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -181,14 +181,10 @@ struct OverTime {
 }
 
 impl Accumulator for OverTime {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-        columns.spans().map(|spans| spans.durations());
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let Some(spans) = matches.columns().spans() else { return Ok(()) };
-        let (durations, times) = (spans.durations(), matches.columns().batch().times());
+        let durations = spans.durations()?;
+        let times = matches.columns().times()?;
         guard.spend(matches.count())?;
         for row in matches.rows() {
             let start = times[row].saturating_sub(times[row].rem_euclid(self.width));
@@ -230,20 +226,17 @@ struct ByOperation {
 }
 
 impl Accumulator for ByOperation {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.body();
-        columns.batch().stream_indexes();
-        columns.spans().map(|spans| (spans.durations(), spans.parent_span_ids()));
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let (names, durations, streams) = (columns.body(), spans.durations(), columns.batch().stream_indexes());
+        let names = columns.body()?;
+        let durations = spans.durations()?;
+        let parent_ids = spans.parent_span_ids()?;
+        let streams = columns.stream_indexes()?;
         guard.spend(matches.count() * 16)?;
         let rows: Vec<usize> = matches.rows().collect();
         for rows in rows.chunk_by(|left, right| streams[*left] == streams[*right]) {
-            let service = columns.batch().streams()[streams[rows[0]] as usize].service().unwrap_or(UNNAMED_SERVICE);
+            let service = columns.streams()[streams[rows[0]] as usize].service().unwrap_or(UNNAMED_SERVICE);
             if !self.services.contains_key(service) {
                 held.take(ENTRY_BYTES + service.len() as u64)?;
                 self.services.insert(service.into(), HashMap::new());
@@ -260,7 +253,7 @@ impl Accumulator for ByOperation {
                     continue;
                 };
                 counted.counts[class_of(durations[*row])] += 1;
-                counted.roots += u64::from(spans.parent_span_id(*row).is_none());
+                counted.roots += u64::from(parent_ids[*row] == [0; 8]);
             }
         }
         Ok(())

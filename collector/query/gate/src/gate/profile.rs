@@ -13,8 +13,7 @@ use executor::{QueryError, QueryGuard};
 use insights::target_of;
 use insights::traffic::Senders;
 use model::{ProxyRole, Signal, SpanId, TraceId};
-use record_store::RecordColumns;
-use record_store::traffic::{Classes, Classifier, Detail, Names, SpanClass, Weight};
+use record_store::traffic::{ClassColumns, Classes, Classifier, Detail, Names, SpanClass, Weight};
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -266,23 +265,20 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        self.classifier.touch(columns);
-        columns.trace_ids();
-        columns.span_ids();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count() * 64)?;
         let columns = matches.columns();
-        let Some(spans) = columns.spans() else { return Ok(()) };
-        let trace_of = |row: usize| hash_of((columns.trace_id(row), None));
+        let Some(class_columns) = columns.read(|columns| self.classifier.read_columns(columns))? else { return Ok(()) };
+        let ClassColumns { durations, parent_ids, .. } = class_columns;
+        let trace_ids = columns.trace_ids()?;
+        let span_ids = columns.span_ids()?;
+        let trace_of = |row: usize| hash_of((TraceId::new(trace_ids[row]), None));
         let halvings = self.halvings;
         let kept = matches.rows().filter(|row| trace_of(*row).leading_zeros() >= halvings);
-        for (row, class) in self.classifier.classify(columns, kept) {
+        for (row, class) in self.classifier.classify(&class_columns, kept) {
             let [key, parent] =
-                [columns.span_id(row), spans.parent_span_id(row)].map(|id| hash_of((columns.trace_id(row), id)));
-            self.spans.push(ReadSpan { trace: trace_of(row), key, parent, nanos: spans.durations()[row], class });
+                [span_ids[row], parent_ids[row]].map(SpanId::new).map(|id| hash_of((TraceId::new(trace_ids[row]), id)));
+            self.spans.push(ReadSpan { trace: trace_of(row), key, parent, nanos: durations[row], class });
         }
         if self.spans.len() > PROFILE_SPANS_MAX {
             self.thin_out();

@@ -8,8 +8,7 @@ use crate::versions::VERSION_FIELD;
 use basics::{TextHash, Timestamp};
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop};
-use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, json};
-use record_store::RecordColumns;
+use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, TraceId, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher};
@@ -135,16 +134,9 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        match columns.spans() {
-            Some(spans) => drop(spans.added(AddedAttribute::Events)),
-            None => drop(TextAttributes::of(columns.batch(), KEYS)),
-        }
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        let (columns, batch) = (matches.columns(), matches.columns().batch());
-        let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events));
+        let columns = matches.columns();
+        let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events)).transpose()?;
         let has_exception = |row: &usize| {
             events.as_ref().is_none_or(|all| all.text(*row).is_some_and(|all| all.contains("exception.")))
         };
@@ -154,17 +146,12 @@ impl Accumulator for Reader {
             return Ok(());
         }
         // Few row groups need these.
-        let (times, streams, ..) = (batch.times(), batch.stream_indexes(), columns.trace_ids(), columns.severity());
-        if let Some(spans) = columns.spans().filter(|_| self.noted == Noted::FailedOperations) {
-            _ = (spans.statuses(), columns.body());
-        }
-        if matches.is_damaged() {
-            return Ok(());
-        }
+        let times = columns.times()?;
+        let streams = columns.stream_indexes()?;
         // A sender repeats its exceptions, and each distinct one is parsed once.
         let mut alike = Alike::default();
         let (mut memory, mut count) = (guard.reserve(0)?, 0);
-        let attributes = events.is_none().then(|| TextAttributes::of(batch, KEYS));
+        let attributes = columns.read(|columns| events.is_none().then(|| TextAttributes::of(columns.batch(), KEYS)))?;
         for row in rows {
             let logged = attributes.as_ref().map(|attributes| (None, attributes.texts(row)));
             let recorded = events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in);
@@ -203,11 +190,17 @@ impl Reader {
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
         let columns = matches.columns();
-        let best = reports.iter().max_by_key(|(time, row)| (columns.trace_id(*row).is_some(), *time));
+        let trace_ids = columns.trace_ids()?;
+        let severities = columns.severity()?;
+        let operations = match columns.spans() {
+            Some(spans) if self.noted == Noted::FailedOperations => Some((spans.statuses()?, columns.body()?)),
+            Some(_) | None => None,
+        };
+        let best = reports.iter().max_by_key(|(time, row)| (TraceId::new(trace_ids[*row]).is_some(), *time));
         let Some(&(time, row)) = best.filter(|_| !kind.is_empty() || !stack.is_empty()) else { return Ok(()) };
-        let stream = &columns.batch().streams()[columns.batch().stream_indexes()[row] as usize];
+        let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
         let (kind, message, stack) = (cut(kind, NAME_BYTES_MAX), cut(message, MESSAGE_BYTES_MAX), cut_stack(stack));
-        let (service, frame, trace_id) = (stream.service_id(), innermost(stack), columns.trace_id(row));
+        let (service, frame, trace_id) = (stream.service_id(), innermost(stack), TraceId::new(trace_ids[row]));
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
         let shape =
             if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |one| one.shape) };
@@ -218,7 +211,8 @@ impl Reader {
             stack_trace: stack.into(),
             trace_id,
             // Ids do not compress, so their column is read only in the few row groups that have a better example.
-            span_id: columns.span_id(row).filter(|_| !matches.is_damaged()),
+            // If it is unreadable, the example lacks the id, and the scan reports the damage.
+            span_id: columns.read(|columns| columns.span_id(row)).unwrap_or_default(),
         };
         let id = id_of(&service, kind, frame.as_ref(), shape);
         if !self.groups.contains_key(&id) {
@@ -252,17 +246,17 @@ impl Reader {
             }
         }
         held.take((2 * size_of::<Report>() * reports.len()) as u64)?;
-        let trace_ids = columns.trace_ids();
         for &(time, row) in reports {
-            tally.reports.push(Report { trace: trace_ids.value(row).try_into().map_or(0, trace_key), time });
-            let wants_name = self.noted == Noted::FailedOperations && tally.failed_operations.len() < OPERATIONS_MAX;
-            match columns.spans() {
-                None => tally.is_logged_error |= Severity(columns.severity()[row]).level() >= Some(Level::Error),
-                Some(spans) if wants_name && spans.status(row) == SpanStatus::Error => {
-                    let name = cut(columns.line(row), NAME_BYTES_MAX);
-                    tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
-                }
-                Some(_) => {}
+            tally.reports.push(Report { trace: trace_key(&trace_ids[row]), time });
+            if columns.signal() == Signal::Logs {
+                tally.is_logged_error |= Severity(severities[row]).level() >= Some(Level::Error);
+            }
+            if let Some((statuses, names)) = operations
+                && statuses[row] == SpanStatus::Error.number()
+                && tally.failed_operations.len() < OPERATIONS_MAX
+            {
+                let name = cut(names.value(row), NAME_BYTES_MAX);
+                tally.failed_operations.extend((!tally.failed_operations.contains(name)).then(|| name.into()));
             }
         }
         Ok(())

@@ -9,8 +9,8 @@ use basics::{TextHash, Timestamp};
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, of_id, scan_all};
 use executor::{QueryError, QueryGuard};
 use model::{Filter, ServiceNames, TimeRange};
-use record_store::traffic::{Classes, Classifier, Detail, Names, key_of};
-use record_store::{RecordColumns, Snapshot};
+use record_store::Snapshot;
+use record_store::traffic::{ClassColumns, Classes, Classifier, Detail, Names, key_of};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
@@ -148,29 +148,25 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        self.classifier.touch(columns);
-        columns.trace_ids();
-        columns.span_ids();
-        StatementColumns::of(columns);
-    }
-
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let (columns, known_bytes) = (matches.columns(), self.classifier.memory_bytes());
-        let Some(spans) = columns.spans() else { return Ok(()) };
+        let Some(class_columns) = columns.read(|columns| self.classifier.read_columns(columns))? else { return Ok(()) };
+        let ClassColumns { times, durations, parent_ids, .. } = class_columns;
+        let trace_ids = columns.trace_ids()?;
+        let span_ids = columns.span_ids()?;
+        let statements = columns.read(StatementColumns::of)?;
         guard.spend(matches.count() * 128)?;
-        let (rows, statements) = (self.classifier.classify(columns, matches.rows()), StatementColumns::of(columns));
+        let rows = self.classifier.classify(&class_columns, matches.rows());
         held.take(
             (rows.len() * 4 * size_of::<(u64, SampledSpan)>()) as u64
                 + 2 * (self.classifier.memory_bytes() - known_bytes),
         )?;
-        let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
         for (row, class) in rows {
-            let Some(key) = key_of(trace_ids.value(row), span_ids.value(row)) else { continue };
+            let Some(key) = key_of(&trace_ids[row], &span_ids[row]) else { continue };
             let statement =
                 self.catalog.number_of(&statements, row, held, guard)?.map(|number| self.catalog.entries[number].id);
-            let end = columns.batch().times()[row].saturating_add(spans.durations()[row]);
-            let parent = key_of(trace_ids.value(row), parent_ids.value(row));
+            let end = times[row].saturating_add(durations[row]);
+            let parent = key_of(&trace_ids[row], &parent_ids[row]);
             self.spans.push((key, SampledSpan { parent, class, end, statement }));
         }
         Ok(())

@@ -6,8 +6,8 @@ use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, 
 use model::{
     AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange,
 };
+use record_store::Snapshot;
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
-use record_store::{RecordColumns, Snapshot};
 use std::collections::BTreeSet;
 
 /// A filter, and its verdict on each class so far.
@@ -117,12 +117,8 @@ impl ParallelAccumulator for MatchingTimes {
 }
 
 impl Accumulator for MatchingTimes {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().times();
-    }
-
     fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
-        let times = matches.columns().batch().times();
+        let times = matches.columns().times()?;
         self.0.extend(matches.rows().map(|row| times[row]));
         Ok(())
     }

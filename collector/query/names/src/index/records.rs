@@ -20,7 +20,7 @@ use executor::{CutShort, QueryError, QueryGuard};
 use model::{
     Field, Filter, Record, RecordField, RecordPosition, ServiceId, Signal, Stream, Telemetry, TimeRange, Value,
 };
-use record_store::{LivePart, RecordColumns, Snapshot};
+use record_store::{LivePart, Snapshot};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -150,8 +150,9 @@ impl NameCounter {
 
     fn count_streams_and_operations(&mut self, matches: &Matches<'_>, held: &mut Held<'_>) -> Result<(), Stop> {
         let columns = matches.columns();
-        let (streams, stream_indexes) = (columns.batch().streams(), columns.batch().stream_indexes());
-        let span_names = (self.signal == Signal::Spans).then(|| columns.body());
+        let streams = columns.streams();
+        let stream_indexes = columns.stream_indexes()?;
+        let span_names = if self.signal == Signal::Spans { Some(columns.body()?) } else { None };
         let mut counts: HashMap<(u32, &str), u64, TextHash> = HashMap::default();
         for row in matches.rows() {
             *counts.entry((stream_indexes[row], span_names.map_or("", |names| names.value(row)))).or_default() += 1;
@@ -199,14 +200,15 @@ impl NameCounter {
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
-        let batch = matches.columns().batch();
-        for (number, key) in batch.typed_column_keys().enumerate() {
+        let columns = matches.columns();
+        let keys = columns.read(|columns| columns.batch().typed_column_keys())?;
+        for (number, key) in keys.enumerate() {
             // Outside the sample a column is read only until one record proves that its key exists.
             if sample.is_none() && self.attributes.contains(key) {
                 continue;
             }
             guard.spend(matches.count() * 16)?;
-            let column = batch.typed_column(number);
+            let column = columns.read(|columns| columns.batch().typed_column(number))?;
             for row in matches.rows().filter(|row| column.is_present(*row)) {
                 match (sample, column) {
                     (None, _) => self.attributes.add_key(key, held)?,
@@ -217,7 +219,7 @@ impl NameCounter {
                 }
             }
         }
-        let rest = batch.rest();
+        let rest = columns.read(|columns| columns.batch().rest())?;
         if rest.is_empty() {
             return Ok(());
         }
@@ -278,19 +280,10 @@ fn has_nameable_values(field: &Field) -> bool {
 }
 
 impl Accumulator for NameCounter {
-    fn touch(&self, columns: RecordColumns<'_>) {
-        columns.batch().stream_indexes();
-        columns.batch().rest();
-        if self.signal == Signal::Spans {
-            columns.body();
-        }
-    }
-
-    /// Reads more columns than `touch`. That is safe because all names of a damaged source are discarded.
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         self.records_left = self.records_left.saturating_sub(matches.count());
         self.count_streams_and_operations(matches, held)?;
-        let is_sampled = matches.columns().batch().group().is_none_or(|group| group.number() % self.group_step == 0);
+        let is_sampled = matches.columns().group().is_none_or(|group| group.number() % self.group_step == 0);
         let sample = is_sampled.then_some(Sample::OneOf(self.group_step as u64));
         self.count_attributes(matches, sample, held, guard)?;
         if is_sampled {
@@ -298,7 +291,7 @@ impl Accumulator for NameCounter {
             let step = (matches.count() / SAMPLED_RECORDS_PER_SLICE) | 1;
             let sample = Sample::OneOf((self.group_step * step) as u64);
             for row in matches.rows().step_by(step) {
-                self.count_other_fields(&matches.columns().record(row), sample, held, guard)?;
+                self.count_other_fields(&matches.columns().record(row)?, sample, held, guard)?;
             }
         }
         Ok(())

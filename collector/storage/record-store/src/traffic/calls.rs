@@ -8,8 +8,9 @@
 
 use super::ClassifiedRow;
 use super::class::{Classes, SpanClass};
+use super::classifier::ClassColumns;
 use super::durations::Durations;
-use crate::columns::RecordColumns;
+use crate::columns::{AddedColumn, RecordColumns};
 use basics::TextHash;
 use engine::{TableReader, TableWriter};
 use model::{AddedAttribute, PeerKind, ProxyRole, SpanId, SpanKind, TraceId, Value};
@@ -137,6 +138,26 @@ const LINK_KEYS_BYTES_MAX: usize = 4 << 20;
 /// What pairing adds to the memory of a child.
 const PAIRED_CHILD_BYTES: usize = 40;
 
+/// The columns that [`Calls::add`] needs beyond those of the classifier. All are in memory.
+#[derive(Debug)]
+pub struct CallColumns<'a> {
+    pub(super) trace_ids: &'a [[u8; 16]],
+    span_ids: &'a [[u8; 8]],
+    links: AddedColumn<'a>,
+}
+
+impl<'a> CallColumns<'a> {
+    /// Reads the columns; `None` for a batch of log records.
+    pub fn read(columns: RecordColumns<'a>) -> Option<CallColumns<'a>> {
+        let spans = columns.spans()?;
+        Some(CallColumns {
+            trace_ids: columns.trace_ids().value_data().as_chunks().0,
+            span_ids: columns.span_ids().value_data().as_chunks().0,
+            links: spans.added(AddedAttribute::Links),
+        })
+    }
+}
+
 impl Calls {
     /// Collects the spans of a share.
     pub fn new(share: Share) -> Calls {
@@ -150,22 +171,20 @@ impl Calls {
         }
     }
 
-    /// Reads the columns that [`Calls::add`] uses beyond those of the classifier.
-    pub fn touch(columns: RecordColumns<'_>) {
-        columns.trace_ids();
-        columns.span_ids();
-        columns.spans().map(|spans| spans.added(AddedAttribute::Links));
-    }
-
     /// Adds spans.
-    pub fn add(&mut self, columns: RecordColumns<'_>, classes: &Classes, rows: &[ClassifiedRow]) {
-        let Some(spans) = columns.spans() else { return };
-        let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
-        let (durations, is_first_share) = (spans.durations(), self.share.number == 0);
-        let links = spans.added(AddedAttribute::Links);
+    pub fn add(
+        &mut self,
+        columns: &ClassColumns<'_>,
+        ids: &CallColumns<'_>,
+        classes: &Classes,
+        rows: &[ClassifiedRow],
+    ) {
+        let ClassColumns { durations, parent_ids, .. } = *columns;
+        let CallColumns { trace_ids, span_ids, links } = ids;
+        let is_first_share = self.share.number == 0;
         for (row, class) in rows.iter().copied() {
-            let (of, nanos, trace_id) = (&classes[class], durations[row], trace_ids.value(row));
-            let own = may_be_parent(of).then(|| key_of(trace_id, span_ids.value(row))).flatten();
+            let (of, nanos, trace_id) = (&classes[class], durations[row], &trace_ids[row]);
+            let own = may_be_parent(of).then(|| key_of(trace_id, &span_ids[row])).flatten();
             if let Some(key) = own.filter(|key| self.share.has(*key)) {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
@@ -177,7 +196,7 @@ impl Calls {
                 continue;
             }
             let linked = links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_keys);
-            let parent = key_of(trace_id, parent_ids.value(row)).filter(|key| !linked.contains(key));
+            let parent = key_of(trace_id, &parent_ids[row]).filter(|key| !linked.contains(key));
             if parent.is_none() && linked.is_empty() && is_first_share {
                 self.count_without_parent(of, OpenSpan { key: 0, nanos, class, reference: Reference::Parent });
             }

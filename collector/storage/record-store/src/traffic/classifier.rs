@@ -4,6 +4,7 @@ use super::ClassifiedRow;
 use super::class::{Classes, SpanClass, SpanFields, write_environment, write_sender, write_span};
 use super::weight::Weight;
 use crate::columns::{AddedColumn, RecordColumns, SpanView};
+use arrow_array::StringArray;
 use basics::TextHash;
 use engine::{AttributeColumn, Batch, RestColumn, TableWriter};
 use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
@@ -65,6 +66,23 @@ struct Sender {
     _stream: Arc<Stream>,
 }
 
+/// The columns that classify the spans of a batch, with the times and durations that every count needs. All are in memory.
+pub struct ClassColumns<'a> {
+    /// The starts, in nanoseconds.
+    pub times: &'a [i64],
+    /// The durations, in nanoseconds.
+    pub durations: &'a [i64],
+    /// The span ids of the parents; all zero for none.
+    pub parent_ids: &'a [[u8; 8]],
+    streams: &'a [Arc<Stream>],
+    stream_indexes: &'a [u32],
+    kinds: &'a [u8],
+    statuses: &'a [u8],
+    trace_states: AddedColumn<'a>,
+    span_names: Option<&'a StringArray>,
+    attributes: Option<ClassAttributes<'a>>,
+}
+
 impl Classifier {
     /// A classifier without classes.
     pub fn new(detail: Detail) -> Classifier {
@@ -77,22 +95,22 @@ impl Classifier {
         self.bytes + self.classes.memory_bytes()
     }
 
-    /// Reads the columns that [`Classifier::classify`] uses, and times and durations.
-    pub fn touch(&self, columns: RecordColumns<'_>) {
-        let Some(spans) = columns.spans() else { return };
-        columns.batch().times();
-        columns.batch().stream_indexes();
-        spans.durations();
-        spans.kinds();
-        spans.statuses();
-        spans.parent_span_ids();
-        spans.added(AddedAttribute::TraceState);
-        if self.detail.names != Names::None {
-            columns.body();
-        }
-        if self.detail.has_attributes {
-            ClassAttributes::of(columns.batch(), spans);
-        }
+    /// Reads the columns for [`Classifier::classify`]; `None` for a batch of log records.
+    pub fn read_columns<'a>(&self, columns: RecordColumns<'a>) -> Option<ClassColumns<'a>> {
+        let spans = columns.spans()?;
+        let batch = columns.batch();
+        Some(ClassColumns {
+            times: batch.times(),
+            durations: spans.durations(),
+            parent_ids: spans.parent_span_ids().value_data().as_chunks().0,
+            streams: batch.streams(),
+            stream_indexes: batch.stream_indexes(),
+            kinds: spans.kinds(),
+            statuses: spans.statuses(),
+            trace_states: spans.added(AddedAttribute::TraceState),
+            span_names: self.has_names().then(|| columns.body()),
+            attributes: self.detail.has_attributes.then(|| ClassAttributes::of(batch, spans)),
+        })
     }
 
     /// Whether classes have names.
@@ -112,23 +130,18 @@ impl Classifier {
         self.classes.number_of(&stored.key_with(has_name.then_some(name), self.detail.has_attributes))
     }
 
-    /// The classes of these rows. A batch of log records has none.
-    pub fn classify(&mut self, columns: RecordColumns<'_>, rows: impl Iterator<Item = usize>) -> Vec<ClassifiedRow> {
-        let Some(spans) = columns.spans() else { return Vec::new() };
+    /// The classes of these rows.
+    pub fn classify(&mut self, columns: &ClassColumns<'_>, rows: impl Iterator<Item = usize>) -> Vec<ClassifiedRow> {
         let Classifier { classes, detail, senders, names, bytes } = self;
-        let batch = columns.batch();
-        let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
-        let (kinds, statuses, parents) = (spans.kinds(), spans.statuses(), spans.parent_span_ids());
-        let span_names = (detail.names != Names::None).then(|| columns.body());
-        let attributes = detail.has_attributes.then(|| ClassAttributes::of(batch, spans));
-        let trace_states = spans.added(AddedAttribute::TraceState);
+        let ClassColumns { streams, stream_indexes, kinds, statuses, parent_ids, span_names, .. } = *columns;
+        let ClassColumns { attributes, trace_states, .. } = columns;
         let mut key = TableWriter::default();
         let classified = rows.map(|row| {
             let stream = &streams[stream_indexes[row] as usize];
             let sender = senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| Sender::of(stream, bytes));
             let mut span = SpanFields {
                 kind: SpanKind::from_number(kinds[row].into()),
-                is_root: parents.value(row) == [0; 8],
+                is_root: parent_ids[row] == [0; 8],
                 is_error: statuses[row] == SpanStatus::Error.number(),
                 is_not_found: false,
                 weight: trace_states.text(row).map_or(Weight::ONE, Weight::of),
@@ -140,7 +153,7 @@ impl Classifier {
             let write = |key: &mut TableWriter, span: SpanFields<'_>| {
                 key.0.clear();
                 key.0.extend_from_slice(&sender.key);
-                match &attributes {
+                match attributes {
                     Some(attributes) => attributes.write(key, span, sender.proxy, row),
                     None => write_span(key, span, std::iter::empty()),
                 }

@@ -2,7 +2,7 @@
 
 use super::ClassifiedRow;
 use super::class::Classes;
-use crate::columns::RecordColumns;
+use super::classifier::ClassColumns;
 use engine::{TableReader, TableWriter};
 
 const SECOND: i64 = 1_000_000_000;
@@ -78,15 +78,15 @@ impl Courses {
         WIDTHS.iter().find(|(_, longest)| covered <= *longest).map_or(WIDTHS[0].0, |(width, _)| *width)
     }
 
-    /// Reads the columns that [`Courses::add`] uses beyond those of the classifier.
-    pub fn touch(columns: RecordColumns<'_>) {
-        columns.trace_ids();
-    }
-
     /// Counts spans.
-    pub fn add(&mut self, columns: RecordColumns<'_>, classes: &Classes, rows: &[ClassifiedRow]) {
-        let Some(spans) = columns.spans() else { return };
-        let (times, durations, trace_ids) = (columns.batch().times(), spans.durations(), columns.trace_ids());
+    pub fn add(
+        &mut self,
+        columns: &ClassColumns<'_>,
+        trace_ids: &[[u8; 16]],
+        classes: &Classes,
+        rows: &[ClassifiedRow],
+    ) {
+        let ClassColumns { times, durations, .. } = *columns;
         self.widen_for(rows.iter().map(|(row, _)| times[*row]));
         for (row, class) in rows {
             let nanos = durations[*row];
@@ -94,7 +94,7 @@ impl Courses {
             slot.count(0, step_of(nanos), 1);
             let is_slowest = slot.example.is_none_or(|(slowest, _)| nanos >= slowest);
             if is_slowest && (nanos >= EXAMPLE_NANOS_MIN || classes[*class].is_error) {
-                let trace_id = trace_ids.value(*row).try_into().expect("the column is that wide");
+                let trace_id = trace_ids[*row];
                 slot.example = slot.example.max(Some((nanos, trace_id)));
             }
         }

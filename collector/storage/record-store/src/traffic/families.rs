@@ -93,7 +93,8 @@ impl SpanMarker {
         let Some(spans) = columns.spans() else { return };
         let (trace_ids, span_ids, parent_ids) = (columns.trace_ids(), columns.span_ids(), spans.parent_span_ids());
         let all_links = spans.added(AddedAttribute::Links);
-        for (row, class) in self.0.classify(columns, 0..batch.len()) {
+        let Some(class_columns) = self.0.read_columns(columns) else { return };
+        for (row, class) in self.0.classify(&class_columns, 0..batch.len()) {
             let (of, trace_id) = (&self.0.classes[class], trace_ids.value(row));
             let linked =
                 all_links.text(row).filter(|_| of.kind == SpanKind::Consumer).map_or_else(Vec::new, linked_spans);

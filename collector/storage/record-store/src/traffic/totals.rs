@@ -2,8 +2,8 @@
 
 use super::ClassifiedRow;
 use super::class::{Classes, SpanClass};
+use super::classifier::ClassColumns;
 use super::durations::Durations;
-use crate::columns::RecordColumns;
 use engine::{TableReader, TableWriter};
 
 /// The spans of one class.
@@ -26,9 +26,8 @@ pub struct Totals {
 
 impl Totals {
     /// Counts spans.
-    pub fn add(&mut self, columns: RecordColumns<'_>, rows: &[ClassifiedRow]) {
-        let Some(spans) = columns.spans() else { return };
-        let (times, durations) = (columns.batch().times(), spans.durations());
+    pub fn add(&mut self, columns: &ClassColumns<'_>, rows: &[ClassifiedRow]) {
+        let ClassColumns { times, durations, .. } = *columns;
         for (row, class) in rows {
             let total = self.count(*class, 1, times[*row]);
             self.bytes += total.durations.add(durations[*row]);
