@@ -41,7 +41,7 @@ pub enum CollectorError {
     Metrics(#[from] metric_store::MetricStoreError),
     /// The newest metric values of the previous run have a valid checksum, but cannot be decoded.
     #[error("cannot read the latest values in the metric store: {0}; a newer version may have written them")]
-    NewestMetrics(&'static str),
+    NewestMetrics(live_series::SnapshotError),
     /// The write-ahead log is not the one that the store was filled from.
     #[error(
         "the write-ahead log ends before position {log_next}, and the store of {} holds everything before {sealed}: \

@@ -54,7 +54,7 @@ pub use part::{
 pub use shred::{BodyKey, BodyKind};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
-    MergedPart, PartFormat, PartKind, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
+    MergedPart, PartFormat, PartKind, PartReadError, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
     SealReport, SealWriter, SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantFiles,
     TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };

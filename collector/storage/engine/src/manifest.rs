@@ -25,7 +25,7 @@ pub mod limits;
 mod state;
 
 pub use edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
-pub use error::ManifestError;
+pub use error::{DecodeError, ManifestError};
 pub use state::{BrokenRule, ManifestState};
 
 use basics::{Disk, OpenMode, StateError, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
@@ -130,13 +130,13 @@ impl ManifestState {
     }
 
     /// Reads what [`ManifestState::encode`] wrote. The error says which rule the bytes break.
-    pub fn decode(bytes: &[u8]) -> Result<ManifestState, String> {
+    pub fn decode(bytes: &[u8]) -> Result<ManifestState, DecodeError> {
         layout::decode(bytes)
     }
 }
 
 fn decode(bytes: &[u8], dir: &Path) -> Result<ManifestState, ManifestError> {
-    Ok(layout::decode(bytes).map_err(|reason| StateError::damaged(&dir.join(NAME), reason))?)
+    Ok(layout::decode(bytes).map_err(|error| StateError::damaged(&dir.join(NAME), error.to_string()))?)
 }
 
 /// Tells a manifest of an earlier build from a damaged one.

@@ -38,7 +38,7 @@ mod work_memory;
 pub use backup::StoreBackup;
 pub use check::StoreCheck;
 pub use deleted_series::{DeletedSeries, SeriesTombstones};
-pub use error::StoreError;
+pub use error::{PartReadError, StoreError};
 pub use expire::ExpiryReport;
 pub use kind::{PartFormat, PartKind};
 pub use lifecycle::Lifecycle;

@@ -9,7 +9,7 @@ use crate::collisions::Collision;
 use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
-use crate::snapshot::{self, SnapshotContent};
+use crate::snapshot::{self, SnapshotContent, SnapshotError};
 use crate::table::{Culprit, Family, LabelChoice, Table};
 use crate::writers::TwoWriters;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
@@ -444,7 +444,7 @@ impl LiveSeries {
     ///
     /// # Errors
     /// What is wrong with the bytes; nothing is restored then.
-    pub fn restore(&self, bytes: &[u8]) -> Result<u64, &'static str> {
+    pub fn restore(&self, bytes: &[u8]) -> Result<u64, SnapshotError> {
         let SnapshotContent { position, tables } = snapshot::read(bytes, self.seed, self.settings.series_max)?;
         let mut next = self.next.lock();
         let tables = tables.into_iter().map(|(tenant, table)| (tenant, Arc::new(Mutex::new(table))));

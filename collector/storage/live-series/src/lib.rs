@@ -46,6 +46,7 @@ pub use collisions::Collision;
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
 pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, RemoteFamilies};
+pub use snapshot::SnapshotError;
 pub use writers::TwoWriters;
 
 #[doc(hidden)]

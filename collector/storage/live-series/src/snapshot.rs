@@ -190,31 +190,53 @@ impl SnapshotWriter {
     }
 }
 
+/// Why a snapshot of series cannot be restored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum SnapshotError {
+/// The bytes end too early.
+#[error("it is truncated")]
+Truncated,
+/// They do not begin with the magic bytes.
+#[error("it is not a snapshot of series")]
+Magic,
+/// Another version of the program wrote them.
+#[error("its version is not supported")]
+Version,
+/// They have changed since they were written.
+#[error("its checksum does not match")]
+Checksum,
+/// The series of a tenant cannot be decoded.
+#[error("one of its series cannot be read")]
+InvalidSeries,
+/// They continue after the last tenant.
+#[error("unexpected bytes after its last series")]
+TrailingBytes,
+}
+
 /// Reads a snapshot. Series beyond the current limit are left out, unless their totals are added up here.
-pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotContent, &'static str> {
-    const SHORT: &str = "it is truncated";
-    let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
-    let mut rest = SnapshotReader(content.strip_prefix(MAGIC).ok_or("it is not a snapshot of series")?);
-    let version = rest.u32().ok_or(SHORT)?;
+pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotContent, SnapshotError> {
+    let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SnapshotError::Truncated)?;
+    let mut rest = SnapshotReader(content.strip_prefix(MAGIC).ok_or(SnapshotError::Magic)?);
+    let version = rest.u32().ok_or(SnapshotError::Truncated)?;
     if version != VERSION && version != UNDIVIDED_VERSION {
-        return Err("its version is not supported");
+        return Err(SnapshotError::Version);
     }
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
-        return Err("its checksum does not match");
+        return Err(SnapshotError::Checksum);
     }
-    let position = rest.u64().ok_or(SHORT)?;
+    let position = rest.u64().ok_or(SnapshotError::Truncated)?;
     let mut tables = Vec::new();
-    while rest.u32().ok_or(SHORT)? != 0 {
-        let tenant = TenantId(rest.u32().ok_or(SHORT)?);
+    while rest.u32().ok_or(SnapshotError::Truncated)? != 0 {
+        let tenant = TenantId(rest.u32().ok_or(SnapshotError::Truncated)?);
         let mut table = Table::new(seed, series_max);
-        rest.table(&mut table, version).ok_or("one of its series cannot be read")?;
+        rest.table(&mut table, version).ok_or(SnapshotError::InvalidSeries)?;
         table.find_writers();
         tables.push((tenant, table));
     }
     if rest.0.is_empty() {
         Ok(SnapshotContent { position, tables })
     } else {
-        Err("unexpected bytes after its last series")
+        Err(SnapshotError::TrailingBytes)
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a scraper sees of what senders have sent.
 
 use crate::limits::{FORGET_AFTER, SCRAPERS_MAX, STALE_AFTER};
-use crate::{Arrival, Format, LiveSeries, LiveSeriesSettings};
+use crate::{Arrival, Format, LiveSeries, LiveSeriesSettings, SnapshotError};
 use basics::{MIB, MemoryBudget, TenantId, Timestamp};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{
@@ -488,7 +488,7 @@ fn a_snapshot_has_all_that_senders_said() {
     send(&fleet);
     send(&after);
     assert_eq!(after.scrape(), fleet.scrape(), "sums go on where they were");
-    assert_eq!(after.metrics.restore(&bytes[..bytes.len() - 1]), Err("its checksum does not match"));
+    assert_eq!(after.metrics.restore(&bytes[..bytes.len() - 1]), Err(SnapshotError::Checksum));
 }
 
 /// A span as its columns have it.

@@ -12,9 +12,8 @@ use super::{Offer, PublishError, Shared, Work};
 use crate::format::{SideFile, State, StoreState};
 use crate::keys::{part_file_name, side_file_name};
 use crate::limits::{BACKLOG_TIME, FILES_INTERVAL, IDLE_SEAL_AFTER, PARTS_AT_ONCE};
-use basics::ErrorClass;
 use engine::manifest::ManifestState;
-use engine::{HeldPart, HeldStore, Lifecycle, PartId};
+use engine::{PartReadError, HeldPart, HeldStore, Lifecycle, PartId};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use model::Telemetry;
 use std::cell::RefCell;
@@ -176,8 +175,8 @@ impl Uploader<'_> {
                 part.note_copied();
             }
             // It was uploaded earlier, and only the list lacks it.
-            Err((ErrorClass::Corrupt, _)) if in_force.is_live(id) => {}
-            Err((ErrorClass::Corrupt, reason)) => {
+            Err(PartReadError::Damaged( _)) if in_force.is_live(id) => {}
+            Err(PartReadError::Damaged( reason)) => {
                 for (_, store) in data.stores().into_iter().filter(|(of, _)| *of == signal) {
                     store.quarantine(id, &reason)?;
                 }
@@ -189,7 +188,7 @@ impl Uploader<'_> {
                 );
                 return Ok(false);
             }
-            Err((_, what)) => return Err(PublishError::Unread(what)),
+            Err(PartReadError::Failed { reason: what, .. }) => return Err(PublishError::Unread(what)),
         }
         let mut progress = self.shared.progress();
         progress.part_bytes = progress.part_bytes.saturating_sub(part.entry().file_bytes());

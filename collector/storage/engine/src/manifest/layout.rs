@@ -1,5 +1,6 @@
 //! The bytes of a manifest, laid out by hand. They are drawn in docs/formats/manifest.md.
 
+use super::error::DecodeError;
 use super::edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
 use super::state::{ManifestState, Phase};
 use crate::overhang::Overhang;
@@ -26,13 +27,13 @@ pub(super) fn encode(state: &ManifestState) -> Vec<u8> {
 }
 
 /// Decodes a state and checks its rules; an error says which edit is wrong.
-pub(super) fn decode(bytes: &[u8]) -> Result<ManifestState, String> {
+pub(super) fn decode(bytes: &[u8]) -> Result<ManifestState, DecodeError> {
     let mut input = ByteReader(bytes);
-    let mut state = ManifestState::empty_at(input.u64().ok_or("the state has no number")?);
+    let mut state = ManifestState::empty_at(input.u64().ok_or(DecodeError::NoNumber)?);
     while !input.0.is_empty() {
         let offset = bytes.len() - input.0.len();
-        let edit = read_edit(&mut input).ok_or_else(|| format!("at byte {offset} of the state, there is no edit"))?;
-        state.apply(&edit, Phase::Snapshot).map_err(|broken| format!("at byte {offset} of the state, {broken}"))?;
+        let edit = read_edit(&mut input).ok_or(DecodeError::NoEdit { offset })?;
+        state.apply(&edit, Phase::Snapshot).map_err(|rule| DecodeError::BrokenRule { offset, rule })?;
     }
     Ok(state)
 }

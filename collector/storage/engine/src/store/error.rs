@@ -2,7 +2,7 @@
 
 use crate::manifest::{ManifestError, PartId};
 use crate::part::PartError;
-use basics::ErrorClass;
+use basics::{ErrorClass, error_chain};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -107,3 +107,23 @@ impl StoreError {
         move |source| StoreError::Disk { action, path, source }
     }
 }
+
+/// Why the contents of a part cannot be used. It holds a description, because a batch only lends its [`PartError`].
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum PartReadError {
+/// Its files are damaged or missing, so it belongs in quarantine.
+#[error("{0}")]
+Damaged(String),
+/// The read has failed for another reason, and the part may be sound.
+#[error("{reason}")]
+Failed {
+/// Who must act.
+class: ErrorClass,
+/// The error with its causes.
+reason: String, }, }
+
+impl From<&PartError> for PartReadError { fn from(error: &PartError) -> PartReadError {
+let reason = error_chain(error);
+match error.class() { ErrorClass::Corrupt => PartReadError::Damaged(reason), class => PartReadError::Failed { class, reason }, } } }
+
+impl From<PartError> for PartReadError { fn from(error: PartError) -> PartReadError { PartReadError::from(&error) } }

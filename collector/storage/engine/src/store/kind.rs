@@ -1,6 +1,6 @@
 //! What differs between stores: how their heads and parts are written, merged and opened.
 
-use super::{FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, SealWriter, Store, StoreCheck, StoreError};
+use super::{PartReadError, FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, SealWriter, Store, StoreCheck, StoreError};
 use crate::manifest::{ManifestState, PartEntry, PartFile, PartId};
 use crate::merge_plan::MergePolicy;
 use crate::part::{FileFacts, MergeFailure, PartError, PartFiles, WrittenPart};
@@ -102,7 +102,7 @@ pub trait PartKind: Sized + Send + Sync {
         _store: &Store<Self>,
         _entry: &PartEntry,
         _retention: &TenantRetention<'_>,
-    ) -> Result<Option<FailedTraces>, String> {
+    ) -> Result<Option<FailedTraces>, PartReadError> {
         Ok(None)
     }
 
@@ -111,8 +111,9 @@ pub trait PartKind: Sized + Send + Sync {
         _store: &Store<Self>,
         _part: &Self::Part,
         _retention: &TenantRetention<'_>,
-    ) -> Result<PartExpiry, (ErrorClass, String)> {
-        Err((ErrorClass::Internal, "this kind of part has one retention for each tenant".to_owned()))
+    ) -> Result<PartExpiry, PartReadError> {
+        let reason = "this kind of part has one retention for each tenant".to_owned();
+Err(PartReadError::Failed { class: ErrorClass::Internal, reason })
     }
 
     /// Loads the indexes that the next queries are likely to need.

@@ -6,9 +6,9 @@
 //!
 //! Start at [`Store::hold`].
 
-use super::{LivePart, PartFormat, PartKind, RemoteFile, Store, StoreCheck, StoreDir, StoreError, dir_name};
+use super::{PartReadError, LivePart, PartFormat, PartKind, RemoteFile, Store, StoreCheck, StoreDir, StoreError, dir_name};
 use crate::manifest::{Manifest, ManifestState, PartEntry, PartId};
-use basics::{Disk, ErrorClass, OpenMode, error_chain};
+use basics::{Disk, OpenMode, };
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -31,8 +31,8 @@ pub trait HeldPart: Send + Sync {
     fn entry(&self) -> &PartEntry;
     /// Its files, each with its path on the local disk.
     fn files(&self) -> [(RemoteFile, PathBuf); 2];
-    /// Reads every byte of its local files. The error has the class [`ErrorClass::Corrupt`] if they are damaged or missing.
-    fn verify(&self) -> Result<(), (ErrorClass, String)>;
+    /// Reads every byte of its local files.
+    fn verify(&self) -> Result<(), PartReadError>;
     /// Notes that the bucket has a sound copy. It then replaces local files that turn out to be damaged.
     fn note_copied(&self);
 }
@@ -124,14 +124,11 @@ impl<K: PartKind> HeldPart for PartOfKind<K> {
         self.1.files_of(self.0.entry(), K::FORMAT)
     }
 
-    fn verify(&self) -> Result<(), (ErrorClass, String)> {
+    fn verify(&self) -> Result<(), PartReadError> {
         if let Some((_, path)) = self.1.missing_files(self.0.entry(), K::FORMAT).next() {
-            return Err((ErrorClass::Corrupt, format!("{} is missing", path.display())));
+            return Err(PartReadError::Damaged(format!("{} is missing", path.display())));
         }
-        match K::verify(&self.0) {
-            Ok(difference) => difference.map_or(Ok(()), |what| Err((ErrorClass::Corrupt, what))),
-            Err(error) => Err((error.class(), error_chain(&error))),
-        }
+        match K::verify(&self.0)? { Some(difference) => Err(PartReadError::Damaged(difference)), None => Ok(()), }
     }
 
     fn note_copied(&self) {

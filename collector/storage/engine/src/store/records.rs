@@ -16,7 +16,7 @@ pub use hide::DeletedRecords;
 pub use rebuild::RebuildReport;
 pub use tenant_files::TenantFiles;
 
-use super::{
+use super::{PartReadError, 
     FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartFormat, PartKind, SealWriter, Store, StoreCheck,
     StoreError, TenantView,
 };
@@ -31,7 +31,7 @@ use crate::part::{
     PartSettings, RECORDS_FILE, Selection, memory, merge_parts, write_part,
 };
 use crate::retention::{FailedTraces, PartExpiry, TenantRetention};
-use basics::{Disk, ErrorClass, Reservation, TenantId, Timestamp, error_chain};
+use basics::{Disk, Reservation, TenantId, Timestamp, error_chain};
 use model::TimeRange;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -270,7 +270,7 @@ impl PartKind for Records {
         store: &PartStore,
         entry: &PartEntry,
         retention: &TenantRetention<'_>,
-    ) -> Result<Option<FailedTraces>, String> {
+    ) -> Result<Option<FailedTraces>, PartReadError> {
         classes::failed_traces(store, entry, retention)
     }
 
@@ -278,7 +278,7 @@ impl PartKind for Records {
         store: &PartStore,
         part: &Part,
         retention: &TenantRetention<'_>,
-    ) -> Result<PartExpiry, (ErrorClass, String)> {
+    ) -> Result<PartExpiry, PartReadError> {
         classes::read(store.layout(), part, retention)
     }
 

@@ -3,11 +3,11 @@
 //! Nothing about retention is stored. What a part holds is estimated from its rollup after each start, and read from its records
 //! before a split, so changed rules apply to all data. A split is a merge with one input and several outputs, and commits like one.
 
-use super::{LivePart, MergeOutcome, PartKind, Store, StoreError};
+use super::{PartReadError, LivePart, MergeOutcome, PartKind, Store, StoreError};
 use crate::manifest::{PartEntry, PartId};
 use crate::merge_plan::{Merge, MergeReason};
 use crate::retention::{ExpiryWindow, PartExpiry, RetainedPart, RetentionClass, RetentionRules, TenantRetention};
-use basics::{ErrorClass, Timestamp};
+use basics::{Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -54,17 +54,17 @@ impl<K: PartKind> Store<K> {
                 return Ok(Some(MergeOutcome::Stopped));
             }
             let mut retention = rules.of_tenant(part.entry().tenant);
-            let unread = |what| StoreError::Unread { part: part.id(), what };
+            let unread = |error: PartReadError| StoreError::Unread { part: part.id(), what: error.to_string() };
             retention.failed = K::failed_traces(self, part.entry(), &retention).map_err(unread)?;
             let expiry = &match part.exact_expiry.get().filter(|_| retention.failed.is_none()) {
                 Some(expiry) => expiry.clone(),
                 None => match K::read_expiry(self, part.part(), &retention) {
                     // More traces may have failed since an earlier reading, and the windows must hold their spans too.
                     Ok(read) => read.and(part.exact_expiry.get_or_init(|| read.clone())),
-                    Err((ErrorClass::Corrupt, reason)) => {
+                    Err(PartReadError::Damaged(reason)) => {
                         return self.quarantine_input(part.id(), reason).map(Some);
                     }
-                    Err((_, what)) => return Err(unread(what)),
+                    Err(error) => return Err(unread(error)),
                 },
             };
             if expiry.is_due(now) {

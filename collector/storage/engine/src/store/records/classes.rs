@@ -1,5 +1,6 @@
 //! Finds out how long the records of a part are kept, when rules give them different retentions.
 
+use crate::store::PartReadError;
 use super::PartStore;
 use crate::batch::Batch;
 use crate::layout::Layout;
@@ -7,7 +8,7 @@ use crate::limits::FAILED_TRACE_REACH;
 use crate::manifest::PartEntry;
 use crate::part::{Part, PartError, keeps_of};
 use crate::retention::{FailedTraces, PartExpiry, RetentionClass, TenantRetention};
-use basics::{ErrorClass, Timestamp, error_chain, ignore_error};
+use basics::{ErrorClass, Timestamp, ignore_error};
 use model::{Level, Severity, TimeRange};
 
 /// Reads the part's rollup, whose times are only bounds. `None` when it has not counted all records.
@@ -42,7 +43,7 @@ pub(super) fn failed_traces(
     store: &PartStore,
     entry: &PartEntry,
     retention: &TenantRetention<'_>,
-) -> Result<Option<FailedTraces>, String> {
+) -> Result<Option<FailedTraces>, PartReadError> {
     let layout = store.layout();
     if !layout.has_whole_traces() || !retention.depends_on_level() {
         return Ok(None);
@@ -60,7 +61,7 @@ pub(super) fn failed_traces(
             rows.filter(|(row, _)| ids[*row] != [0; 16]).for_each(|(row, _)| failed.add(&ids[row], keeps[row]));
         }
     };
-    let check = |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(error_chain(error)) };
+    let check = |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) };
     snapshot.batches().filter(|batch| is_near(batch.extent())).for_each(|batch| add(batch));
     for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
         match part.part().groups() {
@@ -82,16 +83,15 @@ pub(super) fn read(
     layout: &Layout,
     part: &Part,
     retention: &TenantRetention<'_>,
-) -> Result<PartExpiry, (ErrorClass, String)> {
-    let describe = |error: &PartError| (error.class(), error_chain(error));
+) -> Result<PartExpiry, PartReadError> {
     let mut expiry = PartExpiry::default();
-    for group in part.groups().map_err(|error| describe(&error))? {
+    for group in part.groups()? {
         let batch = group.open();
         for (time, keep) in batch.times().iter().zip(keeps_of(layout, &batch, retention)) {
             expiry.add(keep, RetentionClass { records: 1, time_min: Timestamp(*time), time_max: Timestamp(*time) });
         }
         if let Some(damage) = batch.damage() {
-            return Err(describe(damage));
+            return Err(damage.into());
         }
     }
     Ok(expiry)

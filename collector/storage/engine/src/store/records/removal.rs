@@ -11,10 +11,9 @@ use crate::hidden::HiddenSequences;
 use crate::limits::HIDDEN_RECORDS_MAX;
 use crate::manifest::{PartId, Tombstone, TombstoneId};
 use crate::merge_plan::{Merge, MergeReason};
-use crate::part::PartError;
 use crate::store::tombstones::REMOVE_AFTER;
-use crate::store::{LivePart, MergeOutcome, PartStore, StoreError, View};
-use basics::{ErrorClass, TenantId, Timestamp, error_chain, ignore_error};
+use crate::store::{PartReadError, LivePart, MergeOutcome, PartStore, StoreError, View};
+use basics::{TenantId, Timestamp, ignore_error};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -40,10 +39,10 @@ impl PartStore {
                             .merge_picked(&|parts| Merge::of_one(part.id(), parts, MergeReason::Deleted), is_stopped)
                             .map(Some);
                     }
-                    Err((ErrorClass::Corrupt, reason)) => {
+                    Err(PartReadError::Damaged(reason)) => {
                         return self.quarantine_input(part.id(), reason).map(Some);
                     }
-                    Err((_, what)) => return Err(StoreError::Unread { part: part.id(), what }),
+                    Err(error) => return Err(StoreError::Unread { part: part.id(), what: error.to_string() }),
                 }
             }
         }
@@ -104,19 +103,18 @@ impl View<Records> {
 }
 
 /// True when a part holds a deleted record.
-fn holds(part: &LivePart, hidden: &HiddenSequences) -> Result<bool, (ErrorClass, String)> {
-    let describe = |error: &PartError| (error.class(), error_chain(error));
+fn holds(part: &LivePart, hidden: &HiddenSequences) -> Result<bool, PartReadError> {
     if !hidden.meets(part.sequence_range()) {
         return Ok(false);
     }
-    for group in part.part().groups().map_err(|error| describe(&error))? {
+    for group in part.part().groups()? {
         if !hidden.meets(group.sequence_range()) {
             continue;
         }
         let batch = group.open();
         let count = hidden.count_among(batch.sequences());
         if let Some(damage) = batch.damage() {
-            return Err(describe(damage));
+            return Err(damage.into());
         }
         if count > 0 {
             return Ok(true);
