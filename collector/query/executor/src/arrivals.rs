@@ -6,15 +6,11 @@
 //! Start at [`ArrivalCursor`].
 
 use crate::scan::{Accumulator, Held, Matches, Scan};
+use crate::sequences::{Sequences, may_exceed};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
 use model::{CollectorId, RecordPosition, TimeRange};
 use record_store::{CollectorView, Snapshot};
-use std::collections::BTreeMap;
-use std::ops::Range;
-
-/// One sequence for each of some collectors.
-pub type Sequences = BTreeMap<CollectorId, u64>;
 
 /// As a bound, it excludes all records of a collector.
 const NONE_IS_NEW: u64 = u64::MAX;
@@ -91,11 +87,6 @@ impl ArrivalCursor {
     fn waits_for(&self, view: &CollectorView) -> bool {
         view.is_catching_up && self.since.is_some() && !self.after.contains_key(&view.id)
     }
-}
-
-/// Whether one of these sequences of a collector is above its bound; `None` when it has no bound.
-pub(crate) fn may_exceed(bounds: &Sequences, collector: CollectorId, sequences: &Range<u64>) -> Option<bool> {
-    bounds.get(&collector).map(|after| sequences.end.saturating_sub(1) > *after)
 }
 
 /// The first sequence that a collector gave out at a time or later.

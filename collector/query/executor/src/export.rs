@@ -4,9 +4,8 @@
 //! soon as nothing newer can be unread.
 
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::newest::FoundRecord;
 use crate::pipeline::{Cell, View, load_field};
-use crate::scan::{Accumulator, Held, Matches, Scan, Sources, Window};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches, Scan, Sources, Window};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use record_store::{RecordColumns, Snapshot};

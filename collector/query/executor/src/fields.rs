@@ -8,9 +8,9 @@
 //! maps and lists of attributes and bodies. A record whose part turns out to be damaged is not counted.
 
 use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
-use crate::newest::{FoundRecord, Newest};
+use crate::newest::Newest;
 use crate::pipeline::{Base, Cell, Parse, View};
-use crate::scan::{Held, Scan, Sources, Window};
+use crate::scan::{FoundRecord, Held, Scan, Sources, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
 use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};

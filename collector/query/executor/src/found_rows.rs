@@ -3,8 +3,7 @@
 //! They are the newest, so they are in few row groups, some thousands of records apart. Only these records are read
 //! from a row group, all at once.
 
-use crate::newest::FoundRecord;
-use crate::scan::{Picked, Sources};
+use crate::scan::{FoundRecord, Picked, Sources};
 use engine::Batch;
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{QueryGuard, Stop};

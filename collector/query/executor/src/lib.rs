@@ -20,6 +20,7 @@ mod compensated_sum;
 mod context;
 mod export;
 mod fields;
+mod filter_fields;
 mod found_rows;
 pub mod fuzz;
 mod histogram;
@@ -34,12 +35,13 @@ mod rollups;
 mod sample;
 mod scan;
 mod search;
+mod sequences;
 mod summaries;
 mod tail;
 mod traces;
 mod work;
 
-pub use arrivals::{ArrivalCursor, Sequences};
+pub use arrivals::ArrivalCursor;
 pub use context::{ContextRequest, ContextResult, context};
 pub use export::{ExportEnd, ExportRequest, ExportResult, ExportRow, export};
 pub use fields::{FieldFacts, FieldsRequest, FieldsResult, fields};
@@ -58,6 +60,7 @@ pub use pipeline::{
 };
 pub use sample::{SampleRequest, SampleResult, sample};
 pub use search::{SearchRequest, SearchResult, search};
+pub use sequences::Sequences;
 pub use tail::{TailRequest, TailResult, tail};
 pub use traces::{
     ClockSkew, MatchedSet, RootSpan, ServiceShare, SpansetsRequest, SpansetsResult, TraceMetricRequest,

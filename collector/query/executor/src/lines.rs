@@ -18,9 +18,9 @@ pub use keys::label_keys;
 pub use windows::Windows;
 
 use crate::limits::{FORWARD_SHARES, RESPONSE_COPIES};
-use crate::newest::{FoundRecord, Newest};
+use crate::newest::Newest;
 use crate::result::bytes_at_most;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::search::{SearchResult, materialise};
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, RowFilter, RowValues, Stop};

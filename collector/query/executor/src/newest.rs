@@ -1,21 +1,12 @@
 //! The newest records found so far, up to a limit.
 
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::scan::{Accumulator, Held, Matches};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches};
 use basics::Reservation;
 use filter::{QueryGuard, Stop};
 use model::RecordPosition;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-
-/// A record that was found, and where it is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FoundRecord {
-    pub(crate) position: RecordPosition,
-    /// The number of its source.
-    pub(crate) source: usize,
-    pub(crate) row: usize,
-}
 
 /// The newest records found so far, with the oldest of them on top.
 #[derive(Debug)]

@@ -47,7 +47,6 @@ pub(crate) use context::{ContextCollector, Sides};
 pub(crate) use parse::Parse;
 pub use rule::{Arrivals, GroupTexts, RuleRequest, RuleResult, rule_pipeline};
 pub use sliding::{SlidingRequest, sliding};
-pub(crate) use step::all_fields_of_filter;
 pub(crate) use view::{Base, Row, View, load_field, load_fields, place_in};
 
 use crate::limits::{CONTEXT_HITS_MAX, ENTRY_BYTES, PATTERNS_DEFAULT, PIPES_GRACE};

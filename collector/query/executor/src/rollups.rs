@@ -9,7 +9,7 @@
 //!
 //! Start at [`take`].
 
-use crate::pipeline::all_fields_of_filter;
+use crate::filter_fields::all_fields_of_filter;
 use crate::scan::Scan;
 use basics::Reservation;
 use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};

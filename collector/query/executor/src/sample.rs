@@ -7,9 +7,8 @@
 
 use crate::found_rows::FoundRows;
 use crate::limits::PIPES_GRACE;
-use crate::newest::FoundRecord;
 use crate::result::ResultMemory;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, Record, TimeRange};

@@ -19,8 +19,8 @@ mod held;
 mod plan;
 mod sources;
 
-pub(crate) use accumulator::Positions;
 pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
+pub(crate) use accumulator::{FoundRecord, Positions};
 pub use held::Held;
 pub(crate) use plan::Arrived;
 pub use plan::Window;

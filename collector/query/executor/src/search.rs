@@ -3,9 +3,9 @@
 use crate::arrivals::ArrivalCursor;
 use crate::found_rows::FoundRows;
 use crate::limits::FIRST_REMOTE_PARTS;
-use crate::newest::{FoundRecord, Newest};
+use crate::newest::Newest;
 use crate::result::ResultMemory;
-use crate::scan::{Arrived, Scan, Sources, Window};
+use crate::scan::{Arrived, FoundRecord, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};

@@ -6,9 +6,8 @@
 
 use crate::arrivals::ArrivalCursor;
 use crate::limits::FOUND_PER_RESERVATION;
-use crate::newest::FoundRecord;
 use crate::result::ResultMemory;
-use crate::scan::{Accumulator, Arrived, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
+use crate::scan::{Accumulator, Arrived, FoundRecord, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use basics::Reservation;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, Record, RecordPosition, TimeRange};

@@ -8,8 +8,8 @@
 //! Start at [`count`].
 
 use super::tally::{CountedPattern, NewestRecord, PatternCell, STRUCTURED, Tally};
+use crate::filter_fields::all_fields_of_filter;
 use crate::limits::PIPES_GRACE;
-use crate::pipeline::all_fields_of_filter;
 use crate::rollups::matching_rows;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Sources, Window};
 use crate::summaries::{self, SummarizedPiece};

@@ -3,8 +3,9 @@
 //! The columns of a table are known from the pipe that makes it, so a later pipe that asks for another column is a
 //! error rather than an empty column.
 
-use super::step::{self, RowStep};
+use super::step::RowStep;
 use super::{PipelineRequest, patterns, stats, stats::Stats, top};
+use crate::filter_fields::FilterFields;
 use filter::QueryError;
 use model::{Field, Pipe, StatGroup};
 use std::sync::Arc;
@@ -54,7 +55,7 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
 /// Refuses a pipe that asks a table for a column that it lacks, which would silently yield nothing.
 fn check_names(pipe: &Pipe, columns: &[String]) -> Result<(), QueryError> {
     let wanted = match pipe {
-        Pipe::Where(filter) => step::fields_of_filter(filter),
+        Pipe::Where(filter) => FilterFields::new(filter).fields,
         Pipe::Stats { columns, groups } => {
             let groups = groups.iter().map(|group| match &group.by {
                 StatGroup::Field(field) => field.clone(),

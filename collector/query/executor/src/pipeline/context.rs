@@ -9,8 +9,7 @@
 use super::cell::Cell;
 use super::gather::make_rows;
 use super::view::{Row, View};
-use crate::newest::FoundRecord;
-use crate::scan::{Accumulator, Held, Matches, Scan};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches, Scan};
 use filter::{QueryGuard, Stop};
 use model::{Field, RecordPosition, Stream, Value};
 use std::cmp::Reverse;

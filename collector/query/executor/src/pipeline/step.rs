@@ -3,10 +3,11 @@
 use super::fields::{Choice, leave_out};
 use super::parse::Parse;
 use super::view::{Base, Row, View, bytes_of_made, load_anywhere, load_fields};
+use crate::filter_fields::FilterFields;
 use crate::limits::RESPONSE_COPIES;
 use crate::scan::{Held, Matches};
 use filter::{QueryError, QueryGuard, RowFilter, Stop};
-use model::{Field, Filter, Pipe, TextTarget};
+use model::{Field, Filter, Pipe};
 use record_store::{RecordColumns, UnreadableColumn};
 
 /// Such a pipe, compiled.
@@ -85,17 +86,6 @@ impl RowStep {
     }
 }
 
-/// The fields that a filter names.
-pub(crate) fn fields_of_filter(filter: &Filter) -> Vec<Field> {
-    Reads::of_filter(filter).fields
-}
-
-/// The fields that a filter reads; `None` for one that also looks anywhere.
-pub(crate) fn all_fields_of_filter(filter: &Filter) -> Option<Vec<Field>> {
-    let reads = Reads::of_filter(filter);
-    (!reads.has_anywhere).then_some(reads.fields)
-}
-
 /// Runs the steps in order; returns whether the row is kept.
 pub(crate) fn run_all<'a>(steps: &'a [RowStep], view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
     for step in steps {
@@ -133,29 +123,7 @@ impl Reads {
     }
 
     fn of_filter(filter: &Filter) -> Reads {
-        let mut reads = Reads::default();
-        reads.collect(filter);
-        reads
-    }
-
-    /// A filter was compiled before, so its depth is bounded.
-    fn collect(&mut self, filter: &Filter) {
-        match filter {
-            Filter::All => {}
-            Filter::And(parts) | Filter::Or(parts) => parts.iter().for_each(|part| self.collect(part)),
-            Filter::Not(inner) => self.collect(inner),
-            Filter::Text { target, .. }
-            | Filter::Exact { target, .. }
-            | Filter::Wildcard { target, .. }
-            | Filter::Regex { target, .. } => match target {
-                TextTarget::Anywhere => self.has_anywhere = true,
-                TextTarget::Field(field) | TextTarget::Printed(field) => self.fields.push(field.clone()),
-            },
-            Filter::Equals { field, .. }
-            | Filter::OneOf { field, .. }
-            | Filter::InIpRange { field, .. }
-            | Filter::Exists(field)
-            | Filter::Compare { field, .. } => self.fields.push(field.clone()),
-        }
+        let FilterFields { fields, has_anywhere } = FilterFields::new(filter);
+        Reads { fields, has_anywhere, has_position: false }
     }
 }

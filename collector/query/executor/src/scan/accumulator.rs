@@ -1,7 +1,6 @@
 //! The part of a scan that each query writes for itself: what it keeps of the matches.
 
 use super::Held;
-use crate::newest::FoundRecord;
 use basics::Timestamp;
 use filter::{QueryGuard, RowBitmap, Slice, Stop};
 use model::{CollectorId, RecordPosition};
@@ -93,6 +92,15 @@ impl<'a> Matches<'a> {
             source: self.source,
         })
     }
+}
+
+/// A record that was found, and where it is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FoundRecord {
+    pub(crate) position: RecordPosition,
+    /// The number of its source.
+    pub(crate) source: usize,
+    pub(crate) row: usize,
 }
 
 /// The positions of the records of one source.

@@ -10,8 +10,8 @@
 
 use super::fetched::NewPage;
 use super::sources::Sources;
-use crate::arrivals::{Sequences, may_exceed};
 use crate::limits::WORK_PER_GROUP;
+use crate::sequences::{Sequences, may_exceed};
 use basics::Timestamp;
 use engine::Batch;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};

@@ -3,8 +3,7 @@
 //! Roots are kept first, then failed spans, then the longest. A parent usually lasts longer than its children, so what is
 //! kept is mostly still a tree. Copies of a span take one place. Of log records the newest are kept.
 
-use crate::newest::FoundRecord;
-use crate::scan::{Accumulator, Held, Matches};
+use crate::scan::{Accumulator, FoundRecord, Held, Matches};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
 use model::{RecordPosition, SpanId, SpanStatus};
