@@ -3,11 +3,10 @@
 //! A request that came in order and is not large becomes a batch without copying its texts. Any other one is sorted and
 //! cut, so that each batch has a narrow range of time.
 
+use crate::rows::{Rows, pick};
 use crate::streams::StreamTable;
 use crate::{logs, spans};
-use arrow_array::types::ArrowPrimitiveType;
-use arrow_array::{ArrayRef, FixedSizeBinaryArray, PrimitiveArray, StringArray, UInt8Array, builder::StringBuilder};
-use arrow_buffer::{ArrowNativeType, Buffer, OffsetBuffer, ScalarBuffer};
+use arrow_array::ArrayRef;
 use basics::{Reservation, TenantId, Timestamp};
 use engine::limits::{BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
 use engine::{AttributeEntries, AttributeEntry, Batch, Layout, NewBatch};
@@ -67,7 +66,7 @@ impl NewRecords {
 impl ResolvedRecords {
     /// Builds batches of a collector that belong to no store. `streams` replace those of the records.
     pub fn into_batches(self, signal: Signal, collector: CollectorId, streams: Vec<Arc<Stream>>) -> Vec<Batch> {
-        let layout = crate::columns::layout(signal).taken_in_by(collector);
+        let layout = crate::layout::layout(signal).taken_in_by(collector);
         build(signal, &layout, self, (streams, 0), None).into_iter().map(|(batch, _)| batch).collect()
     }
 }
@@ -132,7 +131,7 @@ pub fn batches_of(signal: Signal, records: DecodedRecords, received: Timestamp) 
         ordinals: None,
         reservation: None,
     };
-    let batches = assemble(signal, &crate::columns::layout(signal), &mut StreamTable::default(), new);
+    let batches = assemble(signal, &crate::layout::layout(signal), &mut StreamTable::default(), new);
     batches.into_iter().map(|(batch, _)| batch).collect()
 }
 
@@ -195,23 +194,14 @@ fn severity_of_status(status: u8) -> u8 {
 }
 
 /// A request's records with all that is derived from them.
-pub(crate) struct WholeRequest {
+struct WholeRequest {
     signal: Signal,
     time: Vec<i64>,
     sequence: Vec<u64>,
-    pub(crate) observed: Vec<i64>,
-    pub(crate) severity: Vec<u8>,
+    observed: Vec<i64>,
+    severity: Vec<u8>,
     streams: Vec<Arc<Stream>>,
-    pub(crate) batch: DecodedRecords,
-}
-
-/// Which records a column is made of.
-#[derive(Clone, Copy)]
-pub(crate) enum Rows<'a> {
-    /// All of them, whose texts and numbers are taken over without a copy.
-    All,
-    /// These, in their order.
-    Picked(&'a [usize]),
+    batch: DecodedRecords,
 }
 
 impl WholeRequest {
@@ -223,8 +213,8 @@ impl WholeRequest {
 
     fn own_columns(&mut self, rows: Rows<'_>) -> Vec<ArrayRef> {
         match self.signal {
-            Signal::Logs => logs::own_columns(self, rows),
-            Signal::Spans => spans::own_columns(self, rows),
+            Signal::Logs => logs::own_columns(&mut self.batch, &mut self.observed, &mut self.severity, rows),
+            Signal::Spans => spans::own_columns(&mut self.batch, &mut self.severity, rows),
         }
     }
 
@@ -361,77 +351,6 @@ fn attribute_entries<'a>(
         entries.end_record();
     }
     entries
-}
-
-impl Rows<'_> {
-    /// A column of numbers.
-    pub(crate) fn numbers<N: Number>(self, column: &mut Vec<N>) -> ArrayRef {
-        let values = match self {
-            Rows::All => std::mem::take(column),
-            Rows::Picked(rows) => pick(column, rows),
-        };
-        Arc::new(PrimitiveArray::<N::Type>::new(ScalarBuffer::from(values), None))
-    }
-
-    /// A column of bytes that are computed from other values.
-    pub(crate) fn bytes<T>(self, column: &[T], byte: impl Fn(&T) -> u8) -> ArrayRef {
-        Arc::new(match self {
-            Rows::All => UInt8Array::from_iter_values(column.iter().map(byte)),
-            Rows::Picked(rows) => UInt8Array::from_iter_values(rows.iter().map(|row| byte(&column[*row]))),
-        })
-    }
-
-    /// A column of ids.
-    pub(crate) fn ids<const WIDTH: usize>(self, column: &[[u8; WIDTH]]) -> ArrayRef {
-        let bytes = match self {
-            Rows::All => Buffer::from_slice_ref(column.as_flattened()),
-            Rows::Picked(rows) => Buffer::from_slice_ref(pick(column, rows).as_flattened()),
-        };
-        let width = i32::try_from(WIDTH).expect("ids are short");
-        Arc::new(FixedSizeBinaryArray::new(width, bytes, None))
-    }
-
-    /// A column of texts. A whole column is moved without a copy, unless its buffer has much unused capacity.
-    pub(crate) fn texts(self, column: &mut TextColumn) -> ArrayRef {
-        match self {
-            Rows::All => {
-                let (mut text, ends) = std::mem::take(column).into_parts();
-                text.shrink_to_fit();
-                let mut offsets = Vec::with_capacity(ends.len() + 1);
-                offsets.push(0i32);
-                offsets.extend(ends.iter().map(|end| i32::try_from(*end).expect("a batch's text stays below 2 GiB")));
-                let offsets = OffsetBuffer::new(ScalarBuffer::from(offsets));
-                Arc::new(StringArray::new(offsets, Buffer::from_vec(text.into_bytes()), None))
-            }
-            Rows::Picked(rows) => {
-                let bytes = rows.iter().map(|row| column.get(*row).len()).sum();
-                let mut builder = StringBuilder::with_capacity(rows.len(), bytes);
-                rows.iter().for_each(|row| builder.append_value(column.get(*row)));
-                Arc::new(builder.finish())
-            }
-        }
-    }
-}
-
-/// A number that has a type of column.
-pub(crate) trait Number: ArrowNativeType {
-    type Type: ArrowPrimitiveType<Native = Self>;
-}
-
-impl Number for i64 {
-    type Type = arrow_array::types::Int64Type;
-}
-
-impl Number for u8 {
-    type Type = arrow_array::types::UInt8Type;
-}
-
-impl Number for u32 {
-    type Type = arrow_array::types::UInt32Type;
-}
-
-fn pick<T: Copy>(column: &[T], rows: &[usize]) -> Vec<T> {
-    rows.iter().map(|row| column[*row]).collect()
 }
 
 #[cfg(test)]

@@ -7,46 +7,17 @@ mod checked;
 
 pub use checked::{CheckedColumns, CheckedSpans, MessageColumn, UnreadableColumn};
 
+use crate::schema::ColumnIndexes;
 use crate::{logs, spans};
 use arrow_array::{Array, FixedSizeBinaryArray, Int64Array, StringArray, UInt8Array, UInt32Array};
-use arrow_schema::{DataType, Field};
 use basics::Timestamp;
-use engine::{AttributeColumn, Batch, Layout, OwnColumn, PassedPage, RestColumn, Storage, Texts};
+use engine::{AttributeColumn, Batch, PassedPage, RestColumn, Texts};
 use model::{
     AddedAttribute, AddedAttributes, EXCEPTION_KEYS, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind,
     SpanStatus, TraceId, Value, ValueKind, message_in_body, message_without_body,
 };
 use std::borrow::Cow;
 use std::ops::Range;
-
-/// Bytes of a trace id.
-pub(crate) const TRACE_ID_BYTES: i32 = 16;
-/// Bytes of a span id.
-pub(crate) const SPAN_ID_BYTES: i32 = 8;
-
-/// The indexes, among a layout's own columns, of those that both signals have.
-pub(crate) struct ColumnIndexes {
-    pub(crate) severity: usize,
-    /// The body of a log record, the name of a span.
-    pub(crate) body: usize,
-    pub(crate) trace_id: usize,
-    pub(crate) span_id: usize,
-    pub(crate) flags: usize,
-    pub(crate) dropped_attributes: usize,
-}
-
-/// The layout of a signal's batches.
-pub(crate) fn layout(signal: Signal) -> Layout {
-    match signal {
-        Signal::Logs => logs::layout(),
-        Signal::Spans => spans::layout(),
-    }
-}
-
-/// A column of a layout. None is nullable: what a sender left out is empty or zero, as in OTLP.
-pub(crate) fn column(name: &str, data_type: DataType, storage: Storage) -> OwnColumn {
-    OwnColumn { field: Field::new(name, data_type, false), storage }
-}
 
 /// The number of columns tells which signal a batch holds.
 const _: () = assert!(logs::COLUMNS != spans::COLUMNS);

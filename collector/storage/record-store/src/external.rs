@@ -6,6 +6,7 @@
 //!
 //! Start at [`ExternalRecords::select`].
 
+use crate::slot_counts::SlotCounts;
 use crate::traffic::Family;
 use basics::{TenantId, Timestamp};
 use engine::{Batch, ExternalDeleteError};
@@ -224,19 +225,6 @@ pub struct CountedGroup {
     pub newest: Option<(CollectorId, u64)>,
     /// The time slots that have any of them, in no order.
     pub slots: Vec<SlotCounts>,
-}
-
-/// The records of a group in one time slot.
-#[derive(Debug, Clone)]
-pub struct SlotCounts {
-    /// From the first one to just after the last one.
-    pub times: TimeRange,
-    /// How many there are.
-    pub records: u64,
-    /// Durations in nanoseconds, rounded down, each with its number of spans.
-    pub durations: Vec<(i64, u64)>,
-    /// The duration and the trace of the example.
-    pub example: Option<(i64, [u8; 16])>,
 }
 
 impl TimeSlots {

@@ -17,8 +17,12 @@
 mod assemble;
 mod columns;
 mod external;
+mod layout;
 mod logs;
 mod patterns;
+mod rows;
+mod schema;
+mod slot_counts;
 mod snapshot;
 mod spans;
 mod sql_view;
@@ -37,9 +41,10 @@ pub use engine::{
 };
 pub use external::{
     CountedBatch, CountedGroup, Counts, ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch,
-    Grouping, Judge, Longest, Page, PageRequest, Selection, SlotCounts, SpanCounts, TakeCounts, TimeSlots,
+    Grouping, Judge, Longest, Page, PageRequest, Selection, SpanCounts, TakeCounts, TimeSlots,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
+pub use slot_counts::SlotCounts;
 pub use snapshot::{CollectorView, Snapshot};
 pub use sql_view::{SQL_MACROS, sql_view};
 pub use store::{DELETE_RECORDS_MAX, RecordStore, days_left};

@@ -1,10 +1,11 @@
 //! Log records: their columns, and how they are filled from decoded records.
 
-use crate::assemble::{Rows, WholeRequest};
-use crate::columns::{ColumnIndexes, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
+use crate::rows::Rows;
+use crate::schema::{ColumnIndexes, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
 use arrow_array::ArrayRef;
 use arrow_schema::DataType;
 use engine::{Layout, Message, Storage};
+use model::DecodedRecords;
 
 /// The index of each column among the layout's own.
 pub(crate) const OBSERVED: usize = 0;
@@ -29,7 +30,7 @@ pub(crate) const PLACES: ColumnIndexes = ColumnIndexes {
     dropped_attributes: DROPPED_ATTRIBUTES,
 };
 
-/// The layout of a batch of logs.
+/// The layout of a batch of logs, without a summary.
 pub(crate) fn layout() -> Layout {
     Layout::new(
         vec![
@@ -47,15 +48,18 @@ pub(crate) fn layout() -> Layout {
         Some(Message { text: BODY, kind: Some(BODY_KIND) }),
     )
     .with_severity(SEVERITY)
-    .summarized(crate::patterns::SUMMARIES)
 }
 
 /// These rows of decoded records, in the order of the layout.
-pub(crate) fn own_columns(whole: &mut WholeRequest, rows: Rows<'_>) -> Vec<ArrayRef> {
-    let batch = &mut whole.batch;
+pub(crate) fn own_columns(
+    batch: &mut DecodedRecords,
+    observed: &mut Vec<i64>,
+    severity: &mut Vec<u8>,
+    rows: Rows<'_>,
+) -> Vec<ArrayRef> {
     vec![
-        rows.numbers(&mut whole.observed),
-        rows.numbers(&mut whole.severity),
+        rows.numbers(observed),
+        rows.numbers(severity),
         rows.texts(&mut batch.severity_text),
         rows.texts(&mut batch.body),
         rows.bytes(&batch.body_kind, |kind| *kind as u8),

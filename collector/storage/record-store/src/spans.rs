@@ -1,10 +1,11 @@
 //! Spans: their columns, and how they are filled from decoded spans.
 
-use crate::assemble::{Rows, WholeRequest};
-use crate::columns::{ColumnIndexes, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
+use crate::rows::Rows;
+use crate::schema::{ColumnIndexes, SPAN_ID_BYTES, TRACE_ID_BYTES, column};
 use arrow_array::ArrayRef;
 use arrow_schema::DataType;
 use engine::{Layout, Message, Storage};
+use model::DecodedRecords;
 
 /// The index of each column among the layout's own.
 pub(crate) const DURATION: usize = 0;
@@ -30,7 +31,7 @@ pub(crate) const PLACES: ColumnIndexes = ColumnIndexes {
     dropped_attributes: DROPPED_ATTRIBUTES,
 };
 
-/// The layout of a batch of spans. `severity` repeats what `status` says, so that a level means the same in all signals.
+/// The layout of a batch of spans, without a summary. `severity` repeats what `status` says, so that a level means the same in all signals.
 pub(crate) fn layout() -> Layout {
     Layout::new(
         vec![
@@ -52,15 +53,13 @@ pub(crate) fn layout() -> Layout {
     .with_duration(DURATION)
     .with_whole_traces(TRACE_ID)
     .grouped_by_shape()
-    .summarized(crate::traffic::SUMMARIES)
 }
 
 /// These rows of decoded spans, in the order of the layout.
-pub(crate) fn own_columns(whole: &mut WholeRequest, rows: Rows<'_>) -> Vec<ArrayRef> {
-    let batch = &mut whole.batch;
+pub(crate) fn own_columns(batch: &mut DecodedRecords, severity: &mut Vec<u8>, rows: Rows<'_>) -> Vec<ArrayRef> {
     vec![
         rows.numbers(&mut batch.spans.duration),
-        rows.numbers(&mut whole.severity),
+        rows.numbers(severity),
         rows.numbers(&mut batch.spans.status),
         rows.numbers(&mut batch.spans.kind),
         rows.texts(&mut batch.body),

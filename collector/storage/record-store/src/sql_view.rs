@@ -13,7 +13,7 @@
 mod fields;
 mod quoting;
 
-use crate::columns::layout;
+use crate::layout::layout;
 use basics::{Disk, TenantId};
 use engine::{StoreError, TenantFiles};
 use fields::{Fields, StoredColumn};

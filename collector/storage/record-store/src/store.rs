@@ -1,8 +1,8 @@
 //! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
 
 use crate::assemble::{NewRecords, assemble, position_of};
-use crate::columns::layout;
 use crate::external::ExternalStore;
+use crate::layout::layout;
 use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
 use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
@@ -11,7 +11,7 @@ use engine::{
     DeletedRecords, HeadStats, PartSettings, PartStats, PartStore, RebuildReport, SealReport, StoreBackup, StoreCheck,
     StoreError,
 };
-use model::{CollectorId, Signal};
+use model::{CollectorId, DecodedRecords, Signal};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::path::Path;
@@ -242,6 +242,15 @@ impl RecordStore {
                 self.snapshot(TenantId::UNKNOWN).only_external()
             }
         }
+    }
+
+    /// A snapshot of records that belong to no store, so that a query can run on them.
+    pub fn snapshot_from_records(signal: Signal, batch: DecodedRecords) -> Snapshot {
+        let store = RecordStore::new(signal);
+        let tenant = TenantId::DEFAULT;
+        let received = Timestamp(0);
+        store.append(vec![NewRecords { tenant, position: 1, received, batch, ordinals: None, reservation: None }]);
+        store.snapshot(tenant)
     }
 
     fn writing(&self) -> MutexGuard<'_, Writing> {

@@ -4,8 +4,10 @@ use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
 use model::{
-    AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange,
+    AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, Signal,
+    TimeRange,
 };
+use record_store::RecordStore;
 use record_store::Snapshot;
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
 use std::collections::BTreeSet;
@@ -64,7 +66,7 @@ impl OperationTables {
         if self.verdicts.len() == classes.len() {
             return Ok(());
         }
-        let spans = classes.as_spans(self.verdicts.len());
+        let spans = RecordStore::snapshot_from_records(Signal::Spans, classes.as_spans(self.verdicts.len()));
         let scan = scan_all(&spans, &self.filter, TimeRange::ALL, guard, || Ok(MatchingTimes::default()));
         // The scan of the stored spans has compiled this filter, so only a cancellation is left.
         let scan = scan.map_err(|_| Stop::Cancelled)?;

@@ -59,7 +59,7 @@ fn the_keys_of_a_request_do_not_cost_each_of_its_batches() {
     };
     let (tenant, received) = (TenantId(16), Timestamp(0));
     let new = NewRecords { tenant, position: 1, received, batch, ordinals: None, reservation: None };
-    let layout = crate::columns::layout(Signal::Logs);
+    let layout = crate::layout::layout(Signal::Logs);
     let mut table = StreamTable::default();
     let (batches, taken) = measure(|| assemble(Signal::Logs, &layout, &mut table, new).len());
     assert_eq!(batches, BATCHES);

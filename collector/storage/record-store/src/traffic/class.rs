@@ -1,13 +1,11 @@
 //! Classes of spans, and the keys that identify them in memory and in stored tables.
 
 use super::weight::Weight;
-use crate::assemble::NewRecords;
-use crate::{RecordStore, Snapshot};
-use basics::{TenantId, TextHash, Timestamp};
+use basics::TextHash;
 use engine::{TableReader, TableWriter};
 use model::{
     AddedAttribute, DecodedRecords, Environment, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts,
-    ProxyRole, ServiceId, Signal, SpanKind, SpanStatus, Stream, Value, ValueKind,
+    ProxyRole, ServiceId, SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
 use std::collections::HashMap;
 use std::ops::Index;
@@ -242,7 +240,7 @@ impl Classes {
 
     /// The classes from number `first` on as spans, so that a filter can be applied to them. The time of each is its number
     /// plus one.
-    pub fn as_spans(&self, first: usize) -> Snapshot {
+    pub fn as_spans(&self, first: usize) -> DecodedRecords {
         let mut batch = DecodedRecords::default();
         for ((class, _), number) in self.list.iter().zip(0u32..).skip(first) {
             batch.stream.push(u32::try_from(batch.streams.len()).expect("numbers have 32 bits"));
@@ -269,10 +267,7 @@ impl Classes {
         (batch.flags, batch.dropped_attributes) = (vec![0; count], vec![0; count]);
         (batch.spans.duration, batch.spans.added) = (vec![0; count], vec![0; count]);
         batch.spans.parent_span_id = vec![[0; 8]; count];
-        let (store, tenant) = (RecordStore::new(Signal::Spans), TenantId::DEFAULT);
-        let received = Timestamp(0);
-        store.append(vec![NewRecords { tenant, position: 1, received, batch, ordinals: None, reservation: None }]);
-        store.snapshot(tenant)
+        batch
     }
 
     /// The number of a key that is known.

@@ -45,7 +45,7 @@ fn read(tables: &[Vec<u8>]) -> Option<u64> {
     let mut pairing = Pairing::begin(&mut calls, &classes);
     pairing.offer_table(table(Table::OpenParents), &mut classes)?;
     pairing.finish(&classes);
-    classes.as_spans(0);
+    RecordStore::snapshot_from_records(Signal::Spans, classes.as_spans(0));
     calls.links().for_each(|(_, durations)| assert!(durations.percentiles([100])[0].is_some()));
     Some(totals.iter().map(|(_, total)| total.spans).sum())
 }
