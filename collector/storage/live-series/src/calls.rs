@@ -17,8 +17,8 @@ mod remote;
 pub(crate) use remote::{RemoteRole, RemoteSide};
 pub use remote::{SpanLookup, WantedSpans};
 
-use crate::counted::Timing;
 use crate::limits::{CALL_WAIT, MESSAGE_WAIT, WAITING_CALLS_MAX};
+use crate::timing::Timing;
 use basics::{TextHash, Timestamp};
 use model::{Environment, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames};
 use std::collections::hash_map::Entry;

@@ -5,19 +5,16 @@
 //!
 //! Start at [`Scrape::step`].
 
-mod classic;
 mod protobuf;
 mod text;
 
-pub(crate) use classic::ClassicRange;
-
+use crate::classic::ClassicView;
 use crate::labels::{pairs, push_label, unescaped};
 use crate::limits::{NATIVE_SERIES_PER_STEP, SERIES_PER_STEP, STALE_AFTER};
 use crate::native::Growth;
 use crate::series::{Histogram, Series, SeriesValue};
 use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
-use classic::ClassicView;
 use model::{ENVIRONMENT_LABELS, Environment, PointExemplar};
 use parking_lot::Mutex;
 use protobuf::ProtobufWriter;

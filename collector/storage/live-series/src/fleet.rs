@@ -5,13 +5,14 @@ mod replay;
 
 use crate::calls::SpanLookup;
 use crate::collector_label::with_label;
-use crate::collisions::Collision;
-use crate::counted::{LateService, Overflow, WithHistory};
 use crate::exposition::{Format, Scrape};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent, SnapshotError};
+use crate::table::collisions::Collision;
+use crate::table::counted::{Overflow, WithHistory};
+use crate::table::writers::TwoWriters;
 use crate::table::{Culprit, Family, LabelChoice, Table};
-use crate::writers::TwoWriters;
+use crate::timing::LateService;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};

@@ -5,12 +5,11 @@
 
 use crate::bounds::Bounds;
 use crate::labels::{pairs, unescaped};
-use crate::limits::{EXEMPLAR_AGE_MAX, FRESH, STALE_AFTER};
+use crate::limits::{EXEMPLAR_AGE_MAX, FRESH};
 use crate::native::NativePoint;
 use crate::numbers;
 use crate::series::{Histogram, PointTimes, Series, SeriesValue};
 use crate::starts::Interval;
-use crate::table::Table;
 use basics::Timestamp;
 use model::{
     Exemplar, LabelSet, NAME_LABEL, PointExemplar, STALE, SampleValue, SeriesNumber, SeriesSink, SummaryPoint,
@@ -276,30 +275,6 @@ pub(crate) fn record_point(
     };
     exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
     is_stored
-}
-
-impl Table {
-    /// Records `target_info`. A series ends in the millisecond in which its successor begins, so that a join always
-    /// finds exactly one.
-    pub(crate) fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
-        let oldest = now.saturating_sub(STALE_AFTER);
-        for (_, source) in self.sources.iter_mut() {
-            let mut record = |labels: &str, value: f64, time_ms: i64| {
-                let named = SeriesName { family: "target_info", source: &source.labels, labels };
-                Recorded::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
-            };
-            let replaced = std::mem::take(&mut source.replaced);
-            self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
-            if !replaced.is_empty() && replaced != source.info {
-                // Another source may continue the series of an undivided one, and its sample must not be overwritten.
-                record(&replaced, STALE, millis(now) - i64::from(source.is_undivided));
-            }
-            if source.seen >= oldest && !source.info.is_empty() {
-                record(&source.info, 1.0, millis(now));
-                source.is_recorded = true;
-            }
-        }
-    }
 }
 
 pub(crate) fn millis(time: Timestamp) -> i64 {

@@ -2,12 +2,12 @@
 //!
 //! Points arrive in the data model of OTLP. They are kept under the names, units and labels that Prometheus' own
 //! translation gives them, so that dashboards made for it work. Rates, errors and durations of services are counted
-//! from their spans, and log records by service and level (`counted.rs`).
+//! from their spans, and log records by service and level (`table/counted.rs`).
 //!
 //! Always true:
 //! - no two series of a scrape have the same name and labels, whatever senders call their metrics;
 //! - resources that differ in more than their description have different series (`table/identity.rs`). Where others write one
-//!   series, that is counted and named (`collisions.rs`);
+//!   series, that is counted and named (`table/collisions.rs`);
 //! - a sum that is sent as deltas is accumulated, and its first delta counts: a scraper whose previous scrape was
 //!   before a series began sees it at 0 first;
 //! - an exponential histogram reaches the history as it was sent, as one series: a delta as a delta;
@@ -21,33 +21,31 @@
 
 mod bounds;
 mod calls;
+mod classic;
 mod collector_label;
-mod collisions;
-mod counted;
-mod described;
 mod exposition;
 mod fleet;
 mod history;
 mod labels;
 pub mod limits;
-mod logs;
 mod names;
 mod native;
 mod numbers;
 mod series;
 mod snapshot;
-mod spans;
 mod starts;
 mod table;
-mod writers;
+mod tally;
+mod timing;
 
 pub use calls::{SpanLookup, WantedSpans};
-pub use collisions::Collision;
-pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
 pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, RemoteFamilies};
 pub use snapshot::SnapshotError;
-pub use writers::TwoWriters;
+pub use table::collisions::Collision;
+pub use table::counted::{OTHER, Overflow, WithHistory};
+pub use table::writers::TwoWriters;
+pub use timing::LateService;
 
 #[doc(hidden)]
 pub mod fuzz {

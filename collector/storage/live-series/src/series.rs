@@ -1,12 +1,12 @@
 //! One series: what its points add up to.
 
 use crate::bounds::{Bounds, BoundsTable};
-use crate::counted::Tally;
 use crate::history::{Recorded, Taken, form_of, millis};
 use crate::limits::{EXEMPLARS_MAX, FRESH, START_JITTER_MS};
 use crate::native::{KeptExemplar, Native};
 use crate::numbers;
 use crate::starts::{Interval, StartWatch};
+use crate::tally::Tally;
 use basics::Timestamp;
 use model::{HistogramPoint, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality};
 use std::sync::Arc;

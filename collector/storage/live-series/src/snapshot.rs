@@ -7,12 +7,12 @@ mod remote_sides;
 
 pub(crate) use remote_sides::{read_remote, write_remote};
 
-use crate::counted::Tally;
 use crate::history::Recorded;
 use crate::native::Native;
 use crate::series::{Histogram, Sender, Series, SeriesValue};
 use crate::starts::StartWatch;
 use crate::table::{EvictedSeries, Family, FamilyKind, Source, Table};
+use crate::tally::Tally;
 use basics::{TenantId, Timestamp};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{Bucket, BucketLayout, HISTOGRAM_SCALES, NativeHistogram, SummaryPoint};
@@ -193,24 +193,24 @@ impl SnapshotWriter {
 /// Why a snapshot of series cannot be restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-/// The bytes end too early.
-#[error("it is truncated")]
-Truncated,
-/// They do not begin with the magic bytes.
-#[error("it is not a snapshot of series")]
-Magic,
-/// Another version of the program wrote them.
-#[error("its version is not supported")]
-Version,
-/// They have changed since they were written.
-#[error("its checksum does not match")]
-Checksum,
-/// The series of a tenant cannot be decoded.
-#[error("one of its series cannot be read")]
-InvalidSeries,
-/// They continue after the last tenant.
-#[error("unexpected bytes after its last series")]
-TrailingBytes,
+    /// The bytes end too early.
+    #[error("it is truncated")]
+    Truncated,
+    /// They do not begin with the magic bytes.
+    #[error("it is not a snapshot of series")]
+    Magic,
+    /// Another version of the program wrote them.
+    #[error("its version is not supported")]
+    Version,
+    /// They have changed since they were written.
+    #[error("its checksum does not match")]
+    Checksum,
+    /// The series of a tenant cannot be decoded.
+    #[error("one of its series cannot be read")]
+    InvalidSeries,
+    /// They continue after the last tenant.
+    #[error("unexpected bytes after its last series")]
+    TrailingBytes,
 }
 
 /// Reads a snapshot. Series beyond the current limit are left out, unless their totals are added up here.
@@ -233,11 +233,7 @@ pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotC
         table.find_writers();
         tables.push((tenant, table));
     }
-    if rest.0.is_empty() {
-        Ok(SnapshotContent { position, tables })
-    } else {
-        Err(SnapshotError::TrailingBytes)
-    }
+    if rest.0.is_empty() { Ok(SnapshotContent { position, tables }) } else { Err(SnapshotError::TrailingBytes) }
 }
 
 struct SnapshotReader<'a>(&'a [u8]);

@@ -2,7 +2,7 @@
 //!
 //! A sender that follows the specification keeps the start until it restarts. Some senders instead move it along with
 //! each point and still send totals; taken at their word, each of their points would count in full. The two are told
-//! apart by what their starts have done so far. The points of a second process never come here (`writers.rs`).
+//! apart by what their starts have done so far. The points of a second process never come here (`table/writers.rs`).
 //!
 //! Start at [`StartWatch::judge`].
 

@@ -3,11 +3,18 @@
 //! A point finds its series by a hash of its stream, metric and attributes, exactly as sent. Only a point that was
 //! never seen in this form is translated into names and labels; it may then turn out to belong to an existing series.
 
+pub(crate) mod collisions;
+pub(crate) mod counted;
+mod described;
 mod evicted;
 mod identity;
+mod logs;
 mod slots;
 mod source;
+mod spans;
+mod target_info;
 mod undivided;
+pub(crate) mod writers;
 
 pub(crate) use evicted::{Evicted, EvictedSeries};
 pub(crate) use identity::LabelChoice;
@@ -15,11 +22,8 @@ pub(crate) use slots::Slots;
 pub(crate) use source::Source;
 
 use crate::bounds::BoundsTable;
+use crate::classic::ClassicRange;
 use crate::collector_label::with_label;
-use crate::collisions::Collisions;
-use crate::counted::Counting;
-use crate::described::Described;
-use crate::exposition::ClassicRange;
 use crate::history::{Recorded, Taken, record_point};
 use crate::labels::{Labels, cut, pairs};
 use crate::limits::{
@@ -29,16 +33,19 @@ use crate::limits::{
 use crate::names::{Ending, metric_name};
 use crate::native::Growth;
 use crate::series::{PointTimes, Sender, Series, SeriesValue, temporality_of};
-use crate::spans::SpanSeries;
 use crate::starts::StartWatch;
-use crate::writers::Writers;
 use basics::Timestamp;
+use collisions::Collisions;
+use counted::Counting;
+use described::Described;
 use identity::{Identity, Pairs};
 use model::{DecodedMetrics, MetricHead, MetricKind, PointValue, SeriesSink, Temporality};
 use source::Variant;
+use spans::SpanSeries;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::time::Duration;
+use writers::Writers;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 /// All series of a tenant.

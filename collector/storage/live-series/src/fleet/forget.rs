@@ -4,11 +4,11 @@
 
 use super::LiveSeries;
 use crate::collector_label::labelled;
-use crate::counted::Tally;
 use crate::history::{Recorded, SeriesName, millis};
 use crate::labels::{pairs, unescaped};
 use crate::series::{Series, SeriesValue};
 use crate::table::Table;
+use crate::tally::Tally;
 use basics::{TenantId, Timestamp};
 use model::{LabelMatcher, LabelSet, NAME_LABEL, SeriesSelection};
 use std::collections::BTreeSet;

@@ -2,7 +2,7 @@
 
 use super::{SnapshotReader, SnapshotWriter};
 use crate::calls::{Calls, ProxiedRequest, Role, Service, Side};
-use crate::counted::Timing;
+use crate::timing::Timing;
 use basics::Timestamp;
 use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId};
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use super::calls::{PROXIES, code};
 use super::{SnapshotReader, SnapshotWriter};
 use crate::calls::{RemoteRole, RemoteSide, Service, Side};
-use crate::counted::Timing;
+use crate::timing::Timing;
 use model::{Environment, PointExemplar, ProxyRole, ServiceId};
 use std::sync::Arc;
 

@@ -12,11 +12,12 @@ mod remote;
 mod repeats;
 
 use crate::calls::{Calls, Edge, Outcome, ProxiedRequest, SIDE_BYTES, Service, Side, SpanKey, key_of};
-use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
 use crate::labels::cut;
 use crate::limits::{ADDRESSES_MAX, COUNTED_SERVICES_MAX, LABEL_BYTES_MAX, PRODUCERS_SHARE};
 use crate::numbers;
+use crate::table::counted::{CountedMetric, Measurement, OTHER, Tier, WithHistory};
 use crate::table::{FamilyKind, Table};
+use crate::timing::Timing;
 use basics::{TextHash, Timestamp};
 use model::{
     DecodedRecords, ENVIRONMENT_LABELS, Peer, PeerKind, PointExemplar, ProxyRole, ServiceId, ServiceNames, SpanKind,

@@ -4,9 +4,10 @@
 
 use super::{CountedSpan, SpanReader, id_of};
 use crate::calls::{RemoteRole, RemoteSide, SpanKey};
-use crate::counted::{Timing, WithHistory};
 use crate::snapshot::read_remote;
 use crate::table::Table;
+use crate::table::counted::WithHistory;
+use crate::timing::Timing;
 use basics::Timestamp;
 use model::{DecodedRecords, SpanKind, Stream};
 

@@ -1,9 +1,10 @@
 //! Counts log records by service, environment and level. The records of a request are added up first, so most cost one addition.
 
-use crate::counted::{CountedMetric, Measurement, OTHER, Tier, Timing, WithHistory};
 use crate::labels::cut;
 use crate::limits::LABEL_BYTES_MAX;
+use crate::table::counted::{CountedMetric, Measurement, OTHER, Tier, WithHistory};
 use crate::table::{FamilyKind, Table};
+use crate::timing::Timing;
 use basics::Timestamp;
 use model::{DecodedRecords, ENVIRONMENT_LABELS, Environment, Level, Severity, UNNAMED_SERVICE};
 use xxhash_rust::xxh3::xxh3_64_with_seed;

@@ -31,7 +31,7 @@ pub(crate) struct ClassicRange {
 }
 
 /// The bounds of a range.
-pub(super) struct ClassicView {
+pub(crate) struct ClassicView {
     scale: i8,
     /// For negative and for positive values, the indexes of the buckets that end at a bound.
     indexes: [Range<i32>; 2],
@@ -46,7 +46,7 @@ impl Default for ClassicRange {
 
 impl ClassicRange {
     /// Grows to hold the buckets of a series.
-    pub(super) fn cover(&mut self, native: &Native) {
+    pub(crate) fn cover(&mut self, native: &Native) {
         let histogram = &native.histogram;
         let ends =
             |buckets: &[Bucket]| buckets.first().zip(buckets.last()).map(|(first, last)| (first.index, last.index));
@@ -68,7 +68,7 @@ impl ClassicRange {
     }
 
     /// The finest bounds that are not too many.
-    pub(super) fn view(&self) -> ClassicView {
+    pub(crate) fn view(&self) -> ClassicView {
         let indexes_at = |scale: i8| {
             let indexes = |(low, high): (i32, i32)| -rescaled(-low, 0, scale)..rescaled(high, 0, scale) + 1;
             self.exponents.map(|exponents| exponents.map_or(0..0, indexes))
@@ -87,7 +87,7 @@ impl ClassicRange {
 
 impl ClassicView {
     /// The counts of a series between these bounds. Its zero bucket counts at the bound 0.
-    pub(super) fn histogram(&self, native: &Native) -> Histogram {
+    pub(crate) fn histogram(&self, native: &Native) -> Histogram {
         let ([negative, positive], histogram) = (&self.indexes, &native.histogram);
         let (zero, mut counts) = (negative.len(), vec![0u64; self.bounds.values.len() + 1]);
         let mut add = |place: usize, count: f64| counts[place] = counts[place].saturating_add(numbers::to_count(count));

@@ -1,0 +1,32 @@
+//! Writes the `target_info` series of each source to the history.
+
+use super::Table;
+use crate::history::{Recorded, SeriesName, millis};
+use crate::limits::STALE_AFTER;
+use crate::series::SeriesValue;
+use basics::Timestamp;
+use model::{STALE, SeriesSink};
+
+impl Table {
+    /// Records `target_info`. A series ends in the millisecond in which its successor begins, so that a join always
+    /// finds exactly one.
+    pub(crate) fn record_sources(&mut self, now: Timestamp, sink: &mut dyn SeriesSink) {
+        let oldest = now.saturating_sub(STALE_AFTER);
+        for (_, source) in self.sources.iter_mut() {
+            let mut record = |labels: &str, value: f64, time_ms: i64| {
+                let named = SeriesName { family: "target_info", source: &source.labels, labels };
+                Recorded::default().record(&named, &SeriesValue::Number(value, None), time_ms, sink);
+            };
+            let replaced = std::mem::take(&mut source.replaced);
+            self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
+            if !replaced.is_empty() && replaced != source.info {
+                // Another source may continue the series of an undivided one, and its sample must not be overwritten.
+                record(&replaced, STALE, millis(now) - i64::from(source.is_undivided));
+            }
+            if source.seen >= oldest && !source.info.is_empty() {
+                record(&source.info, 1.0, millis(now));
+                source.is_recorded = true;
+            }
+        }
+    }
+}
