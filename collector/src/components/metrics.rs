@@ -7,7 +7,8 @@
 use crate::components::check_log_covers;
 use crate::error::CollectorError;
 use basics::{Clock, Disk};
-use engine::retention::{RetentionRules, RetentionSettings};
+use engine::expiry::RetentionRules;
+use engine::retention::RetentionSettings;
 use live_series::{LiveSeries, LiveSeriesSettings};
 use maintenance::{MaintainedMetrics, Sealing, StorePlan};
 use metric_store::{MetricStore, MetricStoreSettings};

@@ -1,7 +1,7 @@
 //! The lists `retention_rules` of `collector.logs`, `collector.traces` and `collector.metrics`.
 
 use super::{check_tenants, tenants_of};
-use engine::retention::RetentionRule;
+use engine::expiry::RetentionRule;
 use model::Level;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -12,7 +12,7 @@ use crate::rows::{self, RowContext};
 use crate::schema::{Column, check_tables, written_columns};
 use basics::{TenantName, TextHash, Timestamp};
 use bytes::Bytes;
-use engine::retention::TenantRetention;
+use engine::expiry::TenantRetention;
 use engine::stream_text;
 use model::{CollectorId, Level, Record, Severity, Signal, Stream};
 use record_store::traffic::SpanMarker;

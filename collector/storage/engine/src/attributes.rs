@@ -10,21 +10,18 @@
 //!
 //! Start at [`AttributeEntries`] for writing, at [`AttributeColumn`] for reading.
 
-mod conform;
-mod encode;
+pub(crate) mod encode;
 mod entries;
 mod spellings;
 mod strings;
-mod typed;
+pub(crate) mod typed;
 
-use crate::batch::Batch;
-use arrow_array::{Array, BinaryArray, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, StructArray};
+use arrow_array::{Array, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, StructArray};
 use arrow_array::{UInt8Array, UInt64Array};
 use arrow_schema::{DataType, Field, Fields};
-use model::{Attributes, Value, ValueKind};
+use model::{Value, ValueKind};
 use std::ops::Range;
 
-pub(crate) use conform::{Conformed, KeyCounts, RecordAttributes, conform, frequent, places_in, renumbered};
 pub(crate) use encode::{Encoded, encode};
 pub use entries::{AttributeEntries, AttributeEntry};
 pub(crate) use spellings::Spellings;
@@ -71,96 +68,6 @@ pub(crate) struct AttributeLayout {
     pub(crate) first_typed: usize,
 }
 
-impl Batch {
-    /// The columns of a key: none, or one for each type that is frequent.
-    pub fn attribute_columns<'a>(&'a self, key: &'a str) -> impl Iterator<Item = AttributeColumn<'a>> {
-        let found = self.typed_keys().iter().enumerate().filter(move |(_, typed)| *typed.key == *key);
-        found.map(|(number, _)| self.typed_column(number))
-    }
-
-    /// The key of each typed column, by number. Reads no column.
-    pub fn typed_column_keys(&self) -> impl Iterator<Item = &str> {
-        self.typed_keys().iter().map(|typed| &*typed.key)
-    }
-
-    /// All columns of strings, whatever their key.
-    pub fn string_attribute_columns(&self) -> impl Iterator<Item = Strings<'_>> {
-        let numbers = self.typed_keys().iter().enumerate().filter(|(_, typed)| typed.kind == ValueKind::Str);
-        numbers.filter_map(|(number, _)| match self.typed_column(number) {
-            AttributeColumn::Str(column) => Some(column),
-            AttributeColumn::Bool(_) | AttributeColumn::Int(_) | AttributeColumn::Double(_) => None,
-        })
-    }
-
-    /// All columns of integers and doubles, whatever their key.
-    pub fn number_attribute_columns(&self) -> impl Iterator<Item = AttributeColumn<'_>> {
-        let is_number = |typed: &TypedKey| matches!(typed.kind, ValueKind::Int | ValueKind::Double);
-        let numbers = self.typed_keys().iter().enumerate().filter(move |(_, typed)| is_number(typed));
-        numbers.map(|(number, _)| self.typed_column(number))
-    }
-
-    /// The attributes without a column of their own.
-    pub fn rest(&self) -> RestColumn<'_> {
-        let list = downcast::<ListArray>(self.column(self.attribute_layout().rest));
-        let columns = downcast::<StructArray>(list.values());
-        RestColumn {
-            offsets: list.value_offsets(),
-            keys: downcast(columns.column(0)),
-            kinds: downcast::<UInt8Array>(columns.column(1)).values(),
-            bits: downcast::<UInt64Array>(columns.column(2)).values(),
-            texts: downcast(columns.column(3)),
-        }
-    }
-
-    /// The attributes of a record as they were sent.
-    pub fn attributes(&self, row: usize) -> Attributes {
-        let rest = self.rest();
-        let mut in_rest = rest.entries(row);
-        let order = self.attribute_order(row);
-        let mut attributes = Attributes::with_capacity(order.len());
-        for number in order {
-            if *number == IN_REST {
-                // The list has as many entries as `order` names, unless the part is damaged.
-                let Some(entry) = in_rest.next() else { continue };
-                attributes.push((rest.key(entry).into(), rest.value(entry)));
-            } else {
-                let number = usize::from(*number);
-                let column = self.typed_column(number);
-                // A value that `order` names but that is missing also means damage.
-                if column.is_present(row) {
-                    attributes.push((self.typed_keys()[number].key.clone(), column.value(row)));
-                }
-            }
-        }
-        attributes
-    }
-
-    /// The columns that hold a record's attributes, in the order sent.
-    pub(crate) fn attribute_order(&self, row: usize) -> &[u8] {
-        downcast::<BinaryArray>(self.column(self.attribute_layout().order)).value(row)
-    }
-
-    /// How many records have a value in a typed column.
-    pub(crate) fn typed_count(&self, number: usize) -> usize {
-        let column = self.column(self.attribute_layout().first_typed + number);
-        column.len() - column.null_count()
-    }
-
-    /// The typed column of this number.
-    pub fn typed_column(&self, number: usize) -> AttributeColumn<'_> {
-        let column = self.column(self.attribute_layout().first_typed + number);
-        match self.typed_keys()[number].kind {
-            ValueKind::Str => AttributeColumn::Str(Strings::of(column)),
-            ValueKind::Bool => AttributeColumn::Bool(downcast(column)),
-            ValueKind::Int => AttributeColumn::Int(downcast(column)),
-            ValueKind::Double => AttributeColumn::Double(downcast(column)),
-            ValueKind::Empty | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => {
-                unreachable!("only scalars get a column of their own")
-            }
-        }
-    }
-}
-
 impl<'a> AttributeColumn<'a> {
     /// True when the record has this attribute with this type.
     #[inline]
@@ -201,6 +108,19 @@ impl<'a> AttributeColumn<'a> {
 }
 
 impl<'a> RestColumn<'a> {
+    /// Panics unless the column is a list of [`rest_entry`].
+    pub(crate) fn new(column: &'a dyn Array) -> RestColumn<'a> {
+        let list = downcast::<ListArray>(column);
+        let columns = downcast::<StructArray>(list.values());
+        RestColumn {
+            offsets: list.value_offsets(),
+            keys: downcast(columns.column(0)),
+            kinds: downcast::<UInt8Array>(columns.column(1)).values(),
+            bits: downcast::<UInt64Array>(columns.column(2)).values(),
+            texts: downcast(columns.column(3)),
+        }
+    }
+
     /// How many entries all records have here.
     pub fn len(&self) -> usize {
         self.kinds.len()
@@ -275,7 +195,7 @@ pub(crate) fn rest_fields() -> Fields {
     ])
 }
 
-fn entry_index(offset: i32) -> usize {
+pub(crate) fn entry_index(offset: i32) -> usize {
     usize::try_from(offset).expect("offsets are not negative")
 }
 

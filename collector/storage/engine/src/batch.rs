@@ -8,12 +8,15 @@
 //! values were empty, and [`Batch::damage`] reports the error from then on: callers must check it before they use a
 //! result.
 
+mod attributes;
 mod body_field;
+mod conform;
 mod marks;
 mod shared;
 mod shredded;
 
 pub use body_field::{BodyField, BodySource};
+pub(crate) use conform::{Conformed, KeyCounts, RecordAttributes, conform, frequent, places_in, renumbered};
 pub use marks::Mark;
 pub use shredded::ShreddedLines;
 

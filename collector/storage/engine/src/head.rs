@@ -3,10 +3,12 @@
 //! One thread appends; any thread takes snapshots, and neither waits for the other longer than it takes to copy a
 //! list of pointers. Merging happens outside the lock that readers take.
 
+mod merge;
+
 use crate::batch::Batch;
 use crate::layout::Layout;
-use crate::merge::{merge, merge_count};
 use basics::{Reservation, TenantId};
+use merge::{merge, merge_count};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
 use std::sync::Arc;

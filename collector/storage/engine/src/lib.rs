@@ -19,6 +19,7 @@
 
 mod attributes;
 mod batch;
+pub mod expiry;
 mod external_delete;
 pub mod fuzz;
 mod head;
@@ -26,15 +27,16 @@ mod hidden;
 mod layout;
 pub mod limits;
 pub mod manifest;
-mod merge;
 pub mod merge_plan;
 mod missing;
 mod overhang;
 mod part;
+mod part_format;
 pub mod retention;
 pub mod series;
 mod shred;
 mod store;
+mod text_numbers;
 
 pub use attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
 pub use batch::{Batch, BodyField, BodySource, Mark, NewBatch, ShreddedLines, Texts};
@@ -51,10 +53,11 @@ pub use part::{
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,
     TableWriter, WrittenPart, write_part,
 };
+pub use part_format::PartFormat;
 pub use shred::{BodyKey, BodyKind};
 pub use store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
-    MergedPart, PartFormat, PartKind, PartReadError, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
+    MergedPart, PartKind, PartReadError, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
     SealReport, SealWriter, SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantFiles,
     TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };

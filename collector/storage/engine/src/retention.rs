@@ -1,6 +1,6 @@
 //! Decides which parts expire, and estimates how long the free space lasts. The caller commits and deletes.
 //!
-//! - By age: a whole part expires once all its records are too old. `rules` says how long each record is kept, and `expiry` when a
+//! - By age: a whole part expires once all its records are too old. [`crate::expiry`] says how long each record is kept, and when a
 //!   part with both expired and other records is split.
 //! - By size: the parts whose newest record is oldest expire, even today's, until the rest fits.
 //!
@@ -9,18 +9,9 @@
 //!
 //! Start at [`leaving`] and [`days_left`].
 
-mod expiry;
-mod failed_traces;
-mod rules;
-
-pub use expiry::PartExpiry;
-pub(crate) use expiry::{RetentionClass, expiry_of};
-pub use failed_traces::FailedTraces;
-pub use rules::{RetentionRule, RetentionRules, StreamRetention, TenantNames, TenantRetention};
-
+use crate::expiry::PartExpiry;
 use crate::manifest::{PartEntry, PartId};
 use basics::{TenantId, Timestamp};
-use model::TimeRange;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -73,22 +64,6 @@ impl RetainedPart {
                 .unwrap_or(self.bytes);
             RetainedPart { time_min: class.time_min, time_max: class.time_max, bytes, keep: Some(keep), ..self }
         })
-    }
-}
-
-/// One output of a split: the records of a part that expire in a range of time.
-#[derive(Debug, Clone, Copy)]
-pub struct ExpiryWindow<'a> {
-    pub(crate) expiries: TimeRange,
-    pub(crate) retention: &'a TenantRetention<'a>,
-    /// What the part holds.
-    pub(crate) part: &'a PartExpiry,
-}
-
-impl ExpiryWindow<'_> {
-    /// Whether it holds a sample of this time. All samples of a tenant have one retention.
-    pub fn holds_sample(&self, time: Timestamp) -> bool {
-        self.expiries.contains(expiry_of(time, self.retention.longest()))
     }
 }
 

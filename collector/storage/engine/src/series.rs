@@ -40,7 +40,7 @@ pub use reader::RowReader;
 pub use schema::SeriesColumns;
 pub use write::{SAMPLE_BYTES, SeriesSettings, SeriesWriter, WrittenSeries};
 
-use crate::store::PartFormat;
+use crate::part_format::PartFormat;
 
 /// The files and versions of a part with series.
 pub const SERIES_FORMAT: PartFormat =

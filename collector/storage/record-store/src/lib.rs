@@ -34,7 +34,8 @@ pub use assemble::{NewRecords, ResolvedRecords, batches_of, first_sequence_of, p
 pub use columns::{
     AddedColumn, CheckedColumns, CheckedSpans, MessageColumn, RecordColumns, SpanView, UnreadableColumn,
 };
-pub use engine::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
+pub use engine::expiry::{RetentionRule, RetentionRules};
+pub use engine::retention::{DaysLeft, RetentionSettings};
 pub use engine::{
     LivePart, Missing, MissingData, PartId, PartSettings, PartStats, RebuildReport, SealReport, StoreBackup,
     StoreCheck, StoreError,

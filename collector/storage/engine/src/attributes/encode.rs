@@ -73,7 +73,7 @@ struct Plan {
 
 /// What a list column will hold.
 #[derive(Clone, Copy, Default)]
-pub(super) struct RestSize {
+pub(crate) struct RestSize {
     count: usize,
     text_bytes: usize,
     key_bytes: usize,
@@ -85,10 +85,10 @@ impl Plan {
     }
 }
 
-pub(super) const SCALARS: usize = 4;
+pub(crate) const SCALARS: usize = 4;
 
 /// A dense number for the types that may get a column.
-pub(super) fn scalar(kind: ValueKind) -> Option<usize> {
+pub(crate) fn scalar(kind: ValueKind) -> Option<usize> {
     match kind {
         ValueKind::Str => Some(0),
         ValueKind::Bool => Some(1),
@@ -151,24 +151,24 @@ impl Plan {
 }
 
 /// Tells the first attribute of a record with some key from later ones.
-pub(super) struct FirstOccurrences {
+pub(crate) struct FirstOccurrences {
     /// For each key the last record that had it, plus one.
     last: Vec<usize>,
 }
 
 impl FirstOccurrences {
-    pub(super) fn new(keys: usize) -> FirstOccurrences {
+    pub(crate) fn new(keys: usize) -> FirstOccurrences {
         FirstOccurrences { last: vec![0; keys] }
     }
 
     #[inline]
-    pub(super) fn is_first(&mut self, row: usize, key: u32) -> bool {
+    pub(crate) fn is_first(&mut self, row: usize, key: u32) -> bool {
         std::mem::replace(&mut self.last[key as usize], row + 1) != row + 1
     }
 }
 
 /// Builds the list column.
-pub(super) struct RestBuilder {
+pub(crate) struct RestBuilder {
     keys: StringBuilder,
     kinds: UInt8Builder,
     bits: UInt64Builder,
@@ -178,7 +178,7 @@ pub(super) struct RestBuilder {
 }
 
 impl RestBuilder {
-    pub(super) fn new(records: usize, size: RestSize) -> RestBuilder {
+    pub(crate) fn new(records: usize, size: RestSize) -> RestBuilder {
         RestBuilder {
             keys: StringBuilder::with_capacity(size.count, size.key_bytes),
             kinds: UInt8Builder::with_capacity(size.count),
@@ -189,7 +189,7 @@ impl RestBuilder {
         }
     }
 
-    pub(super) fn push(&mut self, key: &str, entry: &AttributeEntry<'_>) {
+    pub(crate) fn push(&mut self, key: &str, entry: &AttributeEntry<'_>) {
         self.keys.append_value(key);
         self.kinds.append_value(entry.kind as u8);
         self.bits.append_value(entry.bits);
@@ -198,11 +198,11 @@ impl RestBuilder {
     }
 
     #[inline]
-    pub(super) fn end_record(&mut self) {
+    pub(crate) fn end_record(&mut self) {
         self.lengths.push(std::mem::take(&mut self.length));
     }
 
-    pub(super) fn finish(mut self) -> ArrayRef {
+    pub(crate) fn finish(mut self) -> ArrayRef {
         let columns: Vec<ArrayRef> = vec![
             Arc::new(self.keys.finish()),
             Arc::new(self.kinds.finish()),

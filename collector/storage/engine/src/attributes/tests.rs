@@ -1,6 +1,8 @@
 use super::*;
+use crate::batch::Batch;
 use crate::limits::{ATTRIBUTE_COLUMNS_MAX, RECORDS_PER_VALUE_MAX};
 use crate::tests::{Sample, attribute, attributes, batch, exact, read, sample, shown, text};
+use model::Attributes;
 use proptest::prelude::*;
 
 /// Records that have only attributes, in the order of their sequences.

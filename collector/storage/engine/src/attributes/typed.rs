@@ -4,7 +4,7 @@
 //! the head, the seal and queries work on their numbers.
 
 use super::AttributeEntry;
-use crate::part::Ends;
+use crate::text_numbers::Ends;
 use arrow_array::builder::{ArrayBuilder, StringBuilder};
 use arrow_array::types::Int32Type;
 use arrow_array::{ArrayRef, BooleanArray, DictionaryArray, Float64Array, Int32Array, Int64Array};
@@ -13,7 +13,7 @@ use model::ValueKind;
 use std::sync::Arc;
 
 /// A value, and the row of its record.
-pub(super) type Cell<'a> = (usize, &'a AttributeEntry<'a>);
+pub(crate) type Cell<'a> = (usize, &'a AttributeEntry<'a>);
 
 /// For fewer strings a dictionary takes more memory than it saves.
 const DICTIONARY_VALUES_MIN: usize = 64;
@@ -23,7 +23,7 @@ const DISTINCT_AT_FIRST: usize = 48;
 const PROBES_MAX: usize = 12;
 
 /// The column of `records` records. The rows of the cells ascend.
-pub(super) fn typed_column(kind: ValueKind, records: usize, cells: &[Cell<'_>]) -> ArrayRef {
+pub(crate) fn typed_column(kind: ValueKind, records: usize, cells: &[Cell<'_>]) -> ArrayRef {
     let nulls = || nulls(records, cells);
     match kind {
         ValueKind::Bool => Arc::new(BooleanArray::new(spread(records, cells, |bits| bits != 0).into(), nulls())),

@@ -86,7 +86,7 @@ fn empty_columns_take_no_memory() {
 
 /// The batch with the attribute columns of a part.
 fn conformed(mut batch: Batch, typed: &[TypedKey]) -> Batch {
-    let (new, records) = (crate::attributes::conform(&batch, typed), batch.len());
+    let (new, records) = (crate::batch::conform(&batch, typed), batch.len());
     let Columns::InMemory(memory) = &mut batch.columns else { unreachable!() };
     memory.columns.truncate(batch.attribute_layout.order);
     memory.columns.extend([new.order, new.rest]);

@@ -135,18 +135,21 @@ impl ManifestError {
 /// Why some bytes are not a state of the manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-/// They end before the number of the state.
-#[error("the state has no number")]
-NoNumber,
-/// An edit is truncated or unknown.
-#[error("at byte {offset} of the state, there is no edit")]
-NoEdit {
-/// Where the edit begins.
-offset: usize, },
-/// An edit contradicts those before it.
-#[error("at byte {offset} of the state, {rule}")]
-BrokenRule {
-/// Where the edit begins.
-offset: usize,
-/// The rule that it breaks.
-rule: BrokenRule, }, }
+    /// They end before the number of the state.
+    #[error("the state has no number")]
+    NoNumber,
+    /// An edit is truncated or unknown.
+    #[error("at byte {offset} of the state, there is no edit")]
+    NoEdit {
+        /// Where the edit begins.
+        offset: usize,
+    },
+    /// An edit contradicts those before it.
+    #[error("at byte {offset} of the state, {rule}")]
+    BrokenRule {
+        /// Where the edit begins.
+        offset: usize,
+        /// The rule that it breaks.
+        rule: BrokenRule,
+    },
+}

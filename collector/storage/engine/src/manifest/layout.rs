@@ -1,7 +1,7 @@
 //! The bytes of a manifest, laid out by hand. They are drawn in docs/formats/manifest.md.
 
-use super::error::DecodeError;
 use super::edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
+use super::error::DecodeError;
 use super::state::{ManifestState, Phase};
 use crate::overhang::Overhang;
 use basics::{ByteReader, TenantId, Timestamp};

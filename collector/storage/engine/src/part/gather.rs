@@ -1,15 +1,15 @@
 //! The columns of one row group, gathered from batches.
 
-use crate::attributes::{Conformed, Strings, TypedKey, conform, downcast};
-use crate::batch::{Batch, typed_field};
+use crate::attributes::{Strings, TypedKey, downcast};
+use crate::batch::{Batch, Conformed, conform, typed_field};
 use crate::layout::Layout;
 use crate::part::group_facts::GroupFacts;
 use crate::part::pack::varied::are_varied;
 use crate::part::schema::DICTIONARY_BYTES;
 use crate::part::stream_numbers::StreamNumbers;
-use crate::part::text_numbers::TextNumbers;
 use crate::part::words::UNSHAPED;
 use crate::part::write::RowAt;
+use crate::text_numbers::TextNumbers;
 use arrow_array::builder::StringBuilder;
 use arrow_array::types::Int32Type;
 use arrow_array::{

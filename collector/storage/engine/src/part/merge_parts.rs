@@ -15,8 +15,7 @@
 //!
 //! Start at [`merge_parts`].
 
-use crate::attributes::KeyCounts;
-use crate::batch::Batch;
+use crate::batch::{Batch, KeyCounts};
 use crate::layout::Layout;
 use crate::limits::{ATTRIBUTE_COLUMNS_MAX, PART_RECORDS_PER_VALUE_MAX};
 use crate::part::error::PartError;

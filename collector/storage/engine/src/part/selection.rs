@@ -1,10 +1,10 @@
 //! Which records of its inputs a merge writes: those that are not deleted, and in a split only those that expire in one window.
 
 use crate::batch::Batch;
+use crate::expiry::{ExpiryWindow, StreamRetention, TenantRetention, expiry_of};
 use crate::hidden::HiddenSequences;
 use crate::layout::Layout;
 use crate::part::group::StoredGroup;
-use crate::retention::{ExpiryWindow, StreamRetention, TenantRetention, expiry_of};
 use basics::Timestamp;
 use model::{Severity, TimeRange};
 use std::collections::HashMap;

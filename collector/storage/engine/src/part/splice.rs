@@ -7,8 +7,7 @@
 //! Start at [`spliced`].
 
 use crate::attributes::Strings;
-use crate::attributes::{places_in, renumbered};
-use crate::batch::{Batch, typed_field};
+use crate::batch::{Batch, places_in, renumbered, typed_field};
 use crate::layout::{COMMON_COLUMNS, Layout};
 use crate::part::column_characters::ColumnCharacters;
 use crate::part::error::PartError;

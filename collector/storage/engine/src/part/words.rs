@@ -3,8 +3,8 @@
 use crate::attributes::{Strings, downcast};
 use crate::batch::Batch;
 use crate::layout::{Layout, Storage};
-use crate::part::text_numbers::TextNumbers;
 use crate::part::write::RowAt;
+use crate::text_numbers::TextNumbers;
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray, UInt8Array};
 use model::{Value, ValueKind};
 use std::sync::Arc;

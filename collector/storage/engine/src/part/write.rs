@@ -1,7 +1,7 @@
 //! Writes a part from batches: which records go into which row group, in which order, and what the index keeps of them.
 
-use crate::attributes::{KeyCounts, TypedKey, frequent};
-use crate::batch::Batch;
+use crate::attributes::TypedKey;
+use crate::batch::{Batch, KeyCounts, frequent};
 use crate::layout::Layout;
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,

@@ -2,8 +2,8 @@
 //!
 //! Samples of one time are combined in the order of the inputs, as [`put_in_order`] says.
 
+use crate::expiry::ExpiryWindow;
 use crate::part::{MergeFailure, PartError};
-use crate::retention::ExpiryWindow;
 use crate::series::index::{GroupRows, RowFacts};
 use crate::series::labels::{LabelTexts, Pair};
 use crate::series::lists::RowKind;

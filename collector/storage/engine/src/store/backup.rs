@@ -3,8 +3,9 @@
 //! The copy holds what the manifest says at one moment: the parts, the side files and the sealed position. It does not hold
 //! the head.
 
-use super::{PartFormat, PartKind, PartStats, Store, StoreDir, StoreError};
+use super::{PartKind, PartStats, Store, StoreDir, StoreError};
 use crate::manifest::{Manifest, ManifestState, PartId};
+use crate::part_format::PartFormat;
 use basics::Disk;
 use std::collections::BTreeSet;
 use std::io;

@@ -111,19 +111,31 @@ impl StoreError {
 /// Why the contents of a part cannot be used. It holds a description, because a batch only lends its [`PartError`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PartReadError {
-/// Its files are damaged or missing, so it belongs in quarantine.
-#[error("{0}")]
-Damaged(String),
-/// The read has failed for another reason, and the part may be sound.
-#[error("{reason}")]
-Failed {
-/// Who must act.
-class: ErrorClass,
-/// The error with its causes.
-reason: String, }, }
+    /// Its files are damaged or missing, so it belongs in quarantine.
+    #[error("{0}")]
+    Damaged(String),
+    /// The read has failed for another reason, and the part may be sound.
+    #[error("{reason}")]
+    Failed {
+        /// Who must act.
+        class: ErrorClass,
+        /// The error with its causes.
+        reason: String,
+    },
+}
 
-impl From<&PartError> for PartReadError { fn from(error: &PartError) -> PartReadError {
-let reason = error_chain(error);
-match error.class() { ErrorClass::Corrupt => PartReadError::Damaged(reason), class => PartReadError::Failed { class, reason }, } } }
+impl From<&PartError> for PartReadError {
+    fn from(error: &PartError) -> PartReadError {
+        let reason = error_chain(error);
+        match error.class() {
+            ErrorClass::Corrupt => PartReadError::Damaged(reason),
+            class => PartReadError::Failed { class, reason },
+        }
+    }
+}
 
-impl From<PartError> for PartReadError { fn from(error: PartError) -> PartReadError { PartReadError::from(&error) } }
+impl From<PartError> for PartReadError {
+    fn from(error: PartError) -> PartReadError {
+        PartReadError::from(&error)
+    }
+}

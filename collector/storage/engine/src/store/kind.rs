@@ -1,26 +1,16 @@
 //! What differs between stores: how their heads and parts are written, merged and opened.
 
-use super::{PartReadError, FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, SealWriter, Store, StoreCheck, StoreError};
-use crate::manifest::{ManifestState, PartEntry, PartFile, PartId};
+use super::{
+    FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartReadError, SealWriter, Store, StoreCheck, StoreError,
+};
+use crate::expiry::{FailedTraces, PartExpiry, TenantRetention};
+use crate::manifest::{ManifestState, PartEntry};
 use crate::merge_plan::MergePolicy;
-use crate::part::{FileFacts, MergeFailure, PartError, PartFiles, WrittenPart};
-use crate::retention::{FailedTraces, PartExpiry, TenantRetention};
-use basics::{Disk, ErrorClass, TenantId, Timestamp};
+use crate::part::{MergeFailure, PartError, PartFiles};
+use crate::part_format::PartFormat;
+use basics::{Disk, ErrorClass, Timestamp};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// The files and versions of one kind of part.
-#[derive(Debug, Clone, Copy)]
-pub struct PartFormat {
-    /// The version that this program writes.
-    pub version: u32,
-    /// The oldest reader that understands it, which is also this program's version as a reader.
-    pub reader_version: u32,
-    /// The Parquet file: its kind in the manifest, and its name.
-    pub data_file: (u8, &'static str),
-    /// The index file, likewise.
-    pub index_file: (u8, &'static str),
-}
 
 /// One kind of data that a [`Store`] holds. The value carries what its parts share, such as settings and caches.
 ///
@@ -113,42 +103,9 @@ pub trait PartKind: Sized + Send + Sync {
         _retention: &TenantRetention<'_>,
     ) -> Result<PartExpiry, PartReadError> {
         let reason = "this kind of part has one retention for each tenant".to_owned();
-Err(PartReadError::Failed { class: ErrorClass::Internal, reason })
+        Err(PartReadError::Failed { class: ErrorClass::Internal, reason })
     }
 
     /// Loads the indexes that the next queries are likely to need.
     fn prefetch(_store: &Store<Self>, _is_stopped: &dyn Fn() -> bool) {}
-}
-
-impl PartFormat {
-    /// The manifest entry of a written part.
-    pub(super) fn entry_of(self, id: PartId, tenant: TenantId, day: i32, written: &WrittenPart) -> PartEntry {
-        let WrittenPart { records, text_bytes, times, overhang, sequences, groups, files } = written;
-        let file = |(kind, _), facts: FileFacts| PartFile { kind, bytes: facts.bytes, crc: facts.tail_crc32c };
-        PartEntry {
-            id,
-            tenant,
-            day,
-            time_min: times.start,
-            time_max: Timestamp(times.end.0 - 1),
-            overhang: *overhang,
-            sequence_min: sequences.start,
-            sequence_max: sequences.end - 1,
-            records: *records,
-            raw_bytes: *text_bytes,
-            row_groups: *groups,
-            format_version: self.version,
-            min_reader: self.reader_version,
-            files: vec![file(self.data_file, files.records), file(self.index_file, files.index)],
-        }
-    }
-
-    /// The sizes and checksums that a manifest entry records for its files.
-    pub(super) fn files_of(self, entry: &PartEntry) -> PartFiles {
-        let facts = |(kind, _)| {
-            let file = entry.files.iter().find(|file| file.kind == kind);
-            file.map(|file| FileFacts { bytes: file.bytes, tail_crc32c: file.crc }).unwrap_or_default()
-        };
-        PartFiles { records: facts(self.data_file), index: facts(self.index_file) }
-    }
 }

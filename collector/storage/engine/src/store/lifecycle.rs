@@ -1,8 +1,9 @@
 //! A store of any kind, as the threads that maintain it see it.
 
 use super::{ExpiryReport, HeldStore, MergeOutcome, PartKind, PartStats, RemoteParts, SealReport, Store, StoreError};
+use crate::expiry::RetentionRules;
 use crate::manifest::{ManifestState, PartEntry, PartId};
-use crate::retention::{RetentionRules, RetentionSettings};
+use crate::retention::RetentionSettings;
 use basics::Timestamp;
 use std::collections::BTreeSet;
 use std::sync::Arc;

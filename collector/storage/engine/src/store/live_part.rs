@@ -2,10 +2,10 @@
 
 use super::remote::PartDisk;
 use super::{PartKind, StoreDir};
+use crate::expiry::PartExpiry;
 use crate::hidden::HiddenSequences;
 use crate::manifest::{PartEntry, PartId, TombstoneId};
 use crate::part::{Part, PartError};
-use crate::retention::PartExpiry;
 use basics::{Disk, ErrorClass, error_chain};
 use model::TimeRange;
 use std::ops::Range;

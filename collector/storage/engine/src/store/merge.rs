@@ -5,11 +5,11 @@
 
 use super::work_memory::WorkMemory;
 use super::{Durable, LivePart, PartKind, SeriesTombstones, Store, StoreDir, StoreError};
+use crate::expiry::ExpiryWindow;
 use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, PartEntry, PartId};
 use crate::merge_plan::{Merge, MergeCandidate, MergeReason, candidates, plan};
 use crate::part::{MergeFailure, WrittenPart};
-use crate::retention::ExpiryWindow;
 use basics::{Disk, ErrorClass, TenantId, Timestamp};
 use std::cell::RefCell;
 use std::path::Path;

@@ -6,9 +6,10 @@
 //!
 //! Start at [`Store::hold`].
 
-use super::{PartReadError, LivePart, PartFormat, PartKind, RemoteFile, Store, StoreCheck, StoreDir, StoreError, dir_name};
+use super::{LivePart, PartKind, PartReadError, RemoteFile, Store, StoreCheck, StoreDir, StoreError, dir_name};
 use crate::manifest::{Manifest, ManifestState, PartEntry, PartId};
-use basics::{Disk, OpenMode, };
+use crate::part_format::PartFormat;
+use basics::{Disk, OpenMode};
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -128,7 +129,10 @@ impl<K: PartKind> HeldPart for PartOfKind<K> {
         if let Some((_, path)) = self.1.missing_files(self.0.entry(), K::FORMAT).next() {
             return Err(PartReadError::Damaged(format!("{} is missing", path.display())));
         }
-        match K::verify(&self.0)? { Some(difference) => Err(PartReadError::Damaged(difference)), None => Ok(()), }
+        match K::verify(&self.0)? {
+            Some(difference) => Err(PartReadError::Damaged(difference)),
+            None => Ok(()),
+        }
     }
 
     fn note_copied(&self) {

@@ -6,6 +6,7 @@
 
 mod classes;
 mod hide;
+mod memory;
 mod prefetch;
 mod rebuild;
 mod removal;
@@ -16,11 +17,12 @@ pub use hide::DeletedRecords;
 pub use rebuild::RebuildReport;
 pub use tenant_files::TenantFiles;
 
-use super::{PartReadError, 
-    FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartFormat, PartKind, SealWriter, Store, StoreCheck,
+use super::{
+    FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartKind, PartReadError, SealWriter, Store, StoreCheck,
     StoreError, TenantView,
 };
 use crate::batch::Batch;
+use crate::expiry::{FailedTraces, PartExpiry, TenantRetention};
 use crate::head::{Head, HeadSnapshot, HeadStats};
 use crate::hidden::HiddenSequences;
 use crate::layout::Layout;
@@ -28,9 +30,9 @@ use crate::manifest::{ManifestState, PartEntry};
 use crate::merge_plan::MergePolicy;
 use crate::part::{
     INDEX_FILE, IndexCache, MergeFailure, PART_FORMAT_VERSION, PART_READER_VERSION, Part, PartError, PartFiles,
-    PartSettings, RECORDS_FILE, Selection, memory, merge_parts, write_part,
+    PartSettings, RECORDS_FILE, Selection, merge_parts, write_part,
 };
-use crate::retention::{FailedTraces, PartExpiry, TenantRetention};
+use crate::part_format::PartFormat;
 use basics::{Disk, Reservation, TenantId, Timestamp, error_chain};
 use model::TimeRange;
 use std::collections::BTreeSet;

@@ -5,9 +5,10 @@
 //!
 //! Start at [`RemoteParts`].
 
-use super::{PartFormat, PartKind, Store, StoreDir};
+use super::{PartKind, Store, StoreDir};
 use crate::manifest::{ManifestState, PartEntry, PartId};
 use crate::part::PartError;
+use crate::part_format::PartFormat;
 use basics::{Disk, DiskEntry, DiskFile, OpenMode};
 use std::io;
 use std::path::{Path, PathBuf};

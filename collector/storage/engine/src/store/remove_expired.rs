@@ -3,11 +3,12 @@
 //! Nothing about retention is stored. What a part holds is estimated from its rollup after each start, and read from its records
 //! before a split, so changed rules apply to all data. A split is a merge with one input and several outputs, and commits like one.
 
-use super::{PartReadError, LivePart, MergeOutcome, PartKind, Store, StoreError};
+use super::{LivePart, MergeOutcome, PartKind, PartReadError, Store, StoreError};
+use crate::expiry::{ExpiryWindow, PartExpiry, RetentionClass, RetentionRules, TenantRetention};
 use crate::manifest::{PartEntry, PartId};
 use crate::merge_plan::{Merge, MergeReason};
-use crate::retention::{ExpiryWindow, PartExpiry, RetainedPart, RetentionClass, RetentionRules, TenantRetention};
-use basics::{Timestamp};
+use crate::retention::RetainedPart;
+use basics::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,9 +1,10 @@
 //! Freezes the head and turns it into parts.
 
 use super::work_memory::WorkMemory;
-use super::{Durable, PartFormat, PartKind, Store, StoreError};
+use super::{Durable, PartKind, Store, StoreError};
 use crate::manifest::{Edit, PartEntry};
 use crate::part::{PartError, WrittenPart};
+use crate::part_format::PartFormat;
 use basics::{Disk, TenantId};
 use std::collections::BTreeMap;
 use std::path::Path;

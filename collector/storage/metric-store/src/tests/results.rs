@@ -151,7 +151,7 @@ fn parts_go_by_age() {
 
 #[test]
 fn expired_samples_leave_a_part_that_has_later_ones() {
-    use engine::retention::{RetentionRule, RetentionRules};
+    use engine::expiry::{RetentionRule, RetentionRules};
     use std::time::Duration;
     const HOUR_MS: i64 = DAY_MS / 24;
     let disk = FaultyDisk::new(1);

@@ -2,7 +2,7 @@
 
 use super::values::{Kind, Values};
 use crate::part::column_values::LENGTH_BYTES;
-use crate::part::text_numbers::TextNumbers;
+use crate::text_numbers::TextNumbers;
 use arrow_array::types::Int32Type;
 use arrow_array::{Array, DictionaryArray, StringArray};
 use basics::TextHash;

@@ -8,7 +8,7 @@ use super::keys::OtherKeys;
 use super::stored::{Row, StoredPiece, StoredRollup, StoredSlot};
 use crate::attributes::{Strings, downcast};
 use crate::part::stream_numbers::StreamNumbers;
-use crate::part::text_numbers::TextNumbers;
+use crate::text_numbers::TextNumbers;
 use arrow_array::{
     Array, ArrayRef, BooleanArray, Float64Array, Int64Array, StringArray, TimestampNanosecondArray, UInt8Array,
     UInt32Array,

@@ -1,13 +1,13 @@
 //! Finds out how long the records of a part are kept, when rules give them different retentions.
 
-use crate::store::PartReadError;
 use super::PartStore;
 use crate::batch::Batch;
+use crate::expiry::{FailedTraces, PartExpiry, RetentionClass, TenantRetention};
 use crate::layout::Layout;
 use crate::limits::FAILED_TRACE_REACH;
 use crate::manifest::PartEntry;
 use crate::part::{Part, PartError, keeps_of};
-use crate::retention::{FailedTraces, PartExpiry, RetentionClass, TenantRetention};
+use crate::store::PartReadError;
 use basics::{ErrorClass, Timestamp, ignore_error};
 use model::{Level, Severity, TimeRange};
 
@@ -61,7 +61,8 @@ pub(super) fn failed_traces(
             rows.filter(|(row, _)| ids[*row] != [0; 16]).for_each(|(row, _)| failed.add(&ids[row], keeps[row]));
         }
     };
-    let check = |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) };
+    let check =
+        |error: &PartError| if error.class() == ErrorClass::Corrupt { Ok(()) } else { Err(PartReadError::from(error)) };
     snapshot.batches().filter(|batch| is_near(batch.extent())).for_each(|batch| add(batch));
     for part in snapshot.parts().iter().filter(|part| is_near(part.entry().extent())) {
         match part.part().groups() {
@@ -79,11 +80,7 @@ pub(super) fn failed_traces(
 }
 
 /// Reads the time, stream and severity of each record.
-pub(super) fn read(
-    layout: &Layout,
-    part: &Part,
-    retention: &TenantRetention<'_>,
-) -> Result<PartExpiry, PartReadError> {
+pub(super) fn read(layout: &Layout, part: &Part, retention: &TenantRetention<'_>) -> Result<PartExpiry, PartReadError> {
     let mut expiry = PartExpiry::default();
     for group in part.groups()? {
         let batch = group.open();

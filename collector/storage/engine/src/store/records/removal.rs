@@ -12,7 +12,7 @@ use crate::limits::HIDDEN_RECORDS_MAX;
 use crate::manifest::{PartId, Tombstone, TombstoneId};
 use crate::merge_plan::{Merge, MergeReason};
 use crate::store::tombstones::REMOVE_AFTER;
-use crate::store::{PartReadError, LivePart, MergeOutcome, PartStore, StoreError, View};
+use crate::store::{LivePart, MergeOutcome, PartReadError, PartStore, StoreError, View};
 use basics::{TenantId, Timestamp, ignore_error};
 use std::collections::BTreeSet;
 use std::sync::Arc;

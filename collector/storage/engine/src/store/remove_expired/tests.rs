@@ -1,5 +1,6 @@
+use crate::expiry::{RetentionRule, RetentionRules};
 use crate::part::PartSettings;
-use crate::retention::{RetentionRule, RetentionRules, RetentionSettings};
+use crate::retention::RetentionSettings;
 use crate::store::tests::{DAY, DIR, TENANTS, part_dirs, sequences};
 use crate::store::{DeletedRecords, MergeOutcome, PartStore, StoreError};
 use crate::tests::{Sample, attribute, batch, new_layout, sample, text};

@@ -1,7 +1,7 @@
 //! Chooses small batches of the head and merges them into one.
 
-use crate::attributes::{AttributeEntries, RecordAttributes};
-use crate::batch::{Batch, NewBatch};
+use crate::attributes::AttributeEntries;
+use crate::batch::{Batch, NewBatch, RecordAttributes};
 use crate::layout::Layout;
 use crate::limits::{BATCH_RECORDS_FULL, BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
 use arrow_array::{Array, ArrayRef};

@@ -1,9 +1,11 @@
 //! Converts the attributes of a batch to the columns of a part, whatever columns the batch has itself.
 
-use super::encode::{FirstOccurrences, RestBuilder, RestSize, SCALARS as SCALAR_COUNT, scalar};
-use super::typed::{Cell, typed_column};
-use super::{AttributeColumn, AttributeEntries, AttributeEntry, IN_REST, RestColumn, TypedKey};
-use crate::batch::Batch;
+use super::Batch;
+use crate::attributes::encode::{FirstOccurrences, RestBuilder, RestSize, SCALARS as SCALAR_COUNT, scalar};
+use crate::attributes::typed::{Cell, typed_column};
+use crate::attributes::{
+    AttributeColumn, AttributeEntries, AttributeEntry, IN_REST, RestColumn, TypedKey, downcast, entry_index,
+};
 use arrow_array::{ArrayRef, BinaryArray};
 use basics::TextHash;
 use model::ValueKind;
@@ -87,7 +89,7 @@ pub(crate) fn renumbered(batch: &Batch, places: &[u8]) -> Option<ArrayRef> {
     if places.iter().enumerate().all(|(number, place)| usize::from(*place) == number) {
         return None;
     }
-    let order: &BinaryArray = super::downcast(batch.column(batch.attribute_layout().order));
+    let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
     Some(Arc::new(BinaryArray::new(order.offsets().clone(), placed(order, places).into(), None)))
 }
 
@@ -102,14 +104,14 @@ impl Conformed {
     /// what [`PartColumns::find`] says of the batch's columns.
     fn move_values(&mut self, batch: &Batch, typed: &[TypedKey], columns: &PartColumns<'_>, own: &[(Option<u32>, u8)]) {
         let places: Vec<u8> = own.iter().map(|(_, place)| *place).collect();
-        let order: &BinaryArray = super::downcast(batch.column(batch.attribute_layout().order));
+        let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
         let (mut numbers, rest) = (placed(order, &places), batch.rest());
         let own_columns: Vec<_> = (0..own.len()).map(|number| batch.typed_column(number)).collect();
         let mut list = RestBuilder::new(batch.len(), RestSize::default());
         let mut moved: Vec<Vec<(usize, AttributeEntry<'_>)>> = vec![Vec::new(); typed.len()];
         let mut firsts = FirstOccurrences::new(typed.len());
         for (row, ends) in order.value_offsets().windows(2).enumerate() {
-            let numbers = &mut numbers[super::entry_index(ends[0])..super::entry_index(ends[1])];
+            let numbers = &mut numbers[entry_index(ends[0])..entry_index(ends[1])];
             let mut in_rest = rest.entries(row);
             let may_move = numbers.contains(&IN_REST);
             // An entry or a value that `order` names is missing only in a damaged part.
@@ -160,7 +162,7 @@ impl<'a> RecordAttributes<'a> {
     pub(crate) fn of(batch: &'a Batch, entries: &mut AttributeEntries<'a>) -> RecordAttributes<'a> {
         let keys = batch.typed_keys().iter().enumerate();
         RecordAttributes {
-            order: super::downcast(batch.column(batch.attribute_layout().order)),
+            order: downcast(batch.column(batch.attribute_layout().order)),
             rest: batch.rest(),
             typed: keys.map(|(number, own)| (entries.key(&own.key), own.kind, batch.typed_column(number))).collect(),
         }
