@@ -1,9 +1,9 @@
 //! Support for fuzzers of stored parts: files of arbitrary bytes with valid checksums, so that the code behind the
 //! checksums is reached, and their manifest entries.
 
-use crate::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
-use crate::part::{FileFacts, INDEX_FILE, RECORDS_FILE, mend_chunk_checksums, mend_index_checksums};
-use crate::store::{PARTS_DIR, PartKind, Records, dir_name};
+use crate::formats::manifest::{Edit, Manifest, PartEntry, PartFile, PartId};
+use crate::formats::part::{FileFacts, INDEX_FILE, RECORDS_FILE, mend_chunk_checksums, mend_index_checksums};
+use crate::lifecycle::store::{PARTS_DIR, PartKind, Records, dir_name};
 use basics::{Disk, OpenMode, TenantId, Timestamp};
 use std::io::{self, IoSlice};
 use std::path::Path;

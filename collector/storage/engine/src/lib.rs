@@ -4,6 +4,8 @@
 //! ([`PartStore`], for logs and spans) and [`series`] (for `metric-store`). Every record has a time, a sequence, a stream and
 //! attributes; a [`Layout`] adds the columns of one signal.
 //!
+//! The code has two layers: `lifecycle` imports `formats`, never the reverse.
+//!
 //! Always true:
 //! - a [`Batch`] never changes; in the head its records are sorted by (time, sequence), in a part they stand as the part
 //!   keeps them;
@@ -17,51 +19,40 @@
 //!
 //! Start at [`Store`], then [`PartStore`].
 
-mod attributes;
-mod batch;
 pub mod expiry;
 mod external_delete;
+mod formats;
 pub mod fuzz;
-mod head;
-mod hidden;
-mod layout;
+mod lifecycle;
 pub mod limits;
-pub mod manifest;
-pub mod merge_plan;
 mod missing;
-mod overhang;
-mod part;
-mod part_format;
-pub mod retention;
-pub mod series;
-mod shred;
-mod store;
-mod text_numbers;
 
-pub use attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
-pub use batch::{Batch, BodyField, BodySource, Mark, NewBatch, ShreddedLines, Texts};
 pub use external_delete::ExternalDeleteError;
-pub use head::{Head, HeadSnapshot, HeadStats};
-pub use hidden::HiddenSequences;
-pub use layout::{Layout, Message, OwnColumn, Storage};
-pub use manifest::PartId;
-pub use missing::{Missing, MissingData};
-pub use overhang::Overhang;
-pub use part::stream_text;
-pub use part::{
+pub use formats::attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
+pub use formats::batch::{Batch, BodyField, BodySource, Mark, NewBatch, ShreddedLines, Texts};
+pub use formats::hidden::HiddenSequences;
+pub use formats::layout::{Layout, Message, OwnColumn, Storage};
+pub use formats::manifest::PartId;
+pub use formats::overhang::Overhang;
+pub use formats::part::stream_text;
+pub use formats::part::{
     Activity, BytesRead, FileFacts, KeyPlace, MergeFailure, Part, PartError, PartFiles, PartSettings, PassedPage,
     PieceSummary, Rollup, RollupPiece, RollupSlot, StoredGroup, StringColumn, Summaries, Summarizer, TableReader,
     TableWriter, WrittenPart, write_part,
 };
-pub use part_format::PartFormat;
-pub use shred::{BodyKey, BodyKind};
-pub use store::{
+pub use formats::part_format::PartFormat;
+pub use formats::shred::{BodyKey, BodyKind};
+pub use formats::{manifest, series};
+pub use lifecycle::head::{Head, HeadSnapshot, HeadStats};
+pub use lifecycle::store::{
     DeletedRecords, DeletedSeries, ExpiryReport, FrozenHead, Lifecycle, LivePart, MergeJob, MergeOutcome, MergeReport,
     MergedPart, PartKind, PartReadError, PartStats, PartStore, RebuildReport, Records, RemoteFile, RemoteParts,
     SealReport, SealWriter, SeriesTombstones, Store, StoreBackup, StoreCheck, StoreError, StoreSnapshot, TenantFiles,
     TenantView, orphan_tombstones, prepare_tombstones, tombstone_files,
 };
-pub use store::{HeldPart, HeldStore, evicted_files};
+pub use lifecycle::store::{HeldPart, HeldStore, evicted_files};
+pub use lifecycle::{merge_plan, retention};
+pub use missing::{Missing, MissingData};
 
 #[cfg(test)]
 mod tests;

@@ -1,0 +1,298 @@
+//! Converts the attributes of a batch to the columns of a part, whatever columns the batch has itself.
+
+use super::Batch;
+use crate::formats::attributes::encode::{FirstOccurrences, RestBuilder, RestSize, SCALARS as SCALAR_COUNT, scalar};
+use crate::formats::attributes::typed::{Cell, typed_column};
+use crate::formats::attributes::{
+    AttributeColumn, AttributeEntries, AttributeEntry, IN_REST, RestColumn, TypedKey, downcast, entry_index,
+};
+use arrow_array::{ArrayRef, BinaryArray};
+use basics::TextHash;
+use model::ValueKind;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+/// A batch's attributes in the columns of a part.
+#[derive(Debug)]
+pub(crate) struct Conformed {
+    pub(crate) order: ArrayRef,
+    pub(crate) rest: ArrayRef,
+    /// For each column of the part; `None` where no record of the batch has a value.
+    pub(crate) typed: Vec<Option<ArrayRef>>,
+}
+
+/// The typed columns of a part, by key.
+struct PartColumns<'a>(HashMap<&'a str, KeyColumns, TextHash>);
+
+#[derive(Clone, Copy)]
+struct KeyColumns {
+    /// Numbers the distinct keys.
+    key: u32,
+    /// The column of each scalar type, or [`IN_REST`].
+    numbers: [u8; SCALAR_COUNT],
+}
+
+impl<'a> PartColumns<'a> {
+    fn of(typed: &'a [TypedKey]) -> PartColumns<'a> {
+        let mut by_key: HashMap<&str, KeyColumns, TextHash> = HashMap::default();
+        for (number, typed) in (0u8..).zip(typed) {
+            let new = KeyColumns { key: number.into(), numbers: [IN_REST; SCALAR_COUNT] };
+            let scalar = scalar(typed.kind).expect("only scalars get a column of their own");
+            by_key.entry(&*typed.key).or_insert(new).numbers[scalar] = number;
+        }
+        PartColumns(by_key)
+    }
+
+    /// The number of a key that has some column, and the column for this type or [`IN_REST`].
+    fn find(&self, key: &str, kind: ValueKind) -> (Option<u32>, u8) {
+        let Some(columns) = self.0.get(key) else { return (None, IN_REST) };
+        (Some(columns.key), scalar(kind).map_or(IN_REST, |scalar| columns.numbers[scalar]))
+    }
+
+    /// See [`places_in`].
+    fn places_of(&self, batch: &Batch) -> Option<Vec<u8>> {
+        let places: Vec<u8> = batch.typed_keys().iter().map(|own| self.find(&own.key, own.kind).1).collect();
+        let rest = batch.rest();
+        let stays = |entry: usize| self.find(rest.key(entry), rest.kind(entry)).1 == IN_REST;
+        (!places.contains(&IN_REST) && (0..rest.len()).all(stays)).then_some(places)
+    }
+}
+
+/// Converts a batch's attributes to the columns of a part.
+///
+/// A column that both have is shared. Only the values that move between a column and the list are copied.
+pub(crate) fn conform(batch: &Batch, typed: &[TypedKey]) -> Conformed {
+    let (columns, layout) = (PartColumns::of(typed), batch.attribute_layout());
+    let mut conformed = Conformed {
+        order: batch.column_ref(layout.order),
+        rest: batch.column_ref(layout.rest),
+        typed: vec![None; typed.len()],
+    };
+    let own: Vec<(Option<u32>, u8)> = batch.typed_keys().iter().map(|own| columns.find(&own.key, own.kind)).collect();
+    for (number, (_, place)) in own.iter().enumerate().filter(|(_, (_, place))| *place != IN_REST) {
+        conformed.typed[usize::from(*place)] = Some(batch.column_ref(layout.first_typed + number));
+    }
+    match columns.places_of(batch) {
+        Some(places) => conformed.order = renumbered(batch, &places).unwrap_or(conformed.order),
+        None => conformed.move_values(batch, typed, &columns, &own),
+    }
+    conformed
+}
+
+/// Maps each of the batch's columns to one of the part; `None` when some value would have to move.
+pub(crate) fn places_in(batch: &Batch, typed: &[TypedKey]) -> Option<Vec<u8>> {
+    PartColumns::of(typed).places_of(batch)
+}
+
+/// The column `order` with the part's column numbers; `None` when they equal the batch's.
+pub(crate) fn renumbered(batch: &Batch, places: &[u8]) -> Option<ArrayRef> {
+    if places.iter().enumerate().all(|(number, place)| usize::from(*place) == number) {
+        return None;
+    }
+    let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
+    Some(Arc::new(BinaryArray::new(order.offsets().clone(), placed(order, places).into(), None)))
+}
+
+/// The bytes of `order` with other column numbers.
+fn placed(order: &BinaryArray, places: &[u8]) -> Vec<u8> {
+    let table: [u8; 1 << u8::BITS] = std::array::from_fn(|number| places.get(number).copied().unwrap_or(IN_REST));
+    order.value_data().iter().map(|number| table[usize::from(*number)]).collect()
+}
+
+impl Conformed {
+    /// Moves values from the batch's list into columns, and those of columns that the part lacks into the list. `own` is
+    /// what [`PartColumns::find`] says of the batch's columns.
+    fn move_values(&mut self, batch: &Batch, typed: &[TypedKey], columns: &PartColumns<'_>, own: &[(Option<u32>, u8)]) {
+        let places: Vec<u8> = own.iter().map(|(_, place)| *place).collect();
+        let order: &BinaryArray = downcast(batch.column(batch.attribute_layout().order));
+        let (mut numbers, rest) = (placed(order, &places), batch.rest());
+        let own_columns: Vec<_> = (0..own.len()).map(|number| batch.typed_column(number)).collect();
+        let mut list = RestBuilder::new(batch.len(), RestSize::default());
+        let mut moved: Vec<Vec<(usize, AttributeEntry<'_>)>> = vec![Vec::new(); typed.len()];
+        let mut firsts = FirstOccurrences::new(typed.len());
+        for (row, ends) in order.value_offsets().windows(2).enumerate() {
+            let numbers = &mut numbers[entry_index(ends[0])..entry_index(ends[1])];
+            let mut in_rest = rest.entries(row);
+            let may_move = numbers.contains(&IN_REST);
+            // An entry or a value that `order` names is missing only in a damaged part.
+            for (old, new) in order.value(row).iter().zip(numbers).take_while(|_| may_move) {
+                if let Some((key, place)) = own.get(usize::from(*old)) {
+                    if let Some(key) = key {
+                        firsts.is_first(row, *key);
+                    }
+                    let (column, TypedKey { key, kind }) =
+                        (&own_columns[usize::from(*old)], &batch.typed_keys()[usize::from(*old)]);
+                    if *place == IN_REST && column.is_present(row) {
+                        let (bits, text) = column.parts(row);
+                        list.push(key, &AttributeEntry { key: 0, kind: *kind, bits, text });
+                    }
+                } else if let Some(entry) = in_rest.next() {
+                    let (kind, (bits, text)) = (rest.kind(entry), rest.parts(entry));
+                    let (key, place) = columns.find(rest.key(entry), kind);
+                    let is_first = key.is_some_and(|key| firsts.is_first(row, key));
+                    let value = AttributeEntry { key: 0, kind, bits, text };
+                    if is_first && matches!(self.typed.get(usize::from(place)), Some(None)) {
+                        *new = place;
+                        moved[usize::from(place)].push((row, value));
+                    } else {
+                        list.push(rest.key(entry), &value);
+                    }
+                }
+            }
+            list.end_record();
+        }
+        for (number, values) in moved.iter().enumerate().filter(|(_, values)| !values.is_empty()) {
+            let cells: Vec<Cell<'_>> = values.iter().map(|(row, value)| (*row, value)).collect();
+            self.typed[number] = Some(typed_column(typed[number].kind, batch.len(), &cells));
+        }
+        self.order = Arc::new(BinaryArray::new(order.offsets().clone(), numbers.into(), None));
+        self.rest = list.finish();
+    }
+}
+
+/// Copies the attributes of a batch's records. Its columns are looked up once.
+pub(crate) struct RecordAttributes<'a> {
+    order: &'a BinaryArray,
+    rest: RestColumn<'a>,
+    /// Each with the number of its key, and its type.
+    typed: Vec<(u32, ValueKind, AttributeColumn<'a>)>,
+}
+
+impl<'a> RecordAttributes<'a> {
+    pub(crate) fn of(batch: &'a Batch, entries: &mut AttributeEntries<'a>) -> RecordAttributes<'a> {
+        let keys = batch.typed_keys().iter().enumerate();
+        RecordAttributes {
+            order: downcast(batch.column(batch.attribute_layout().order)),
+            rest: batch.rest(),
+            typed: keys.map(|(number, own)| (entries.key(&own.key), own.kind, batch.typed_column(number))).collect(),
+        }
+    }
+
+    /// Adds a record's attributes in the order sent.
+    pub(crate) fn push(&self, row: usize, entries: &mut AttributeEntries<'a>) {
+        let (rest, mut in_rest) = (self.rest, self.rest.entries(row));
+        for number in self.order.value(row) {
+            if let Some((key, kind, column)) = self.typed.get(usize::from(*number)) {
+                let (bits, text) = column.parts(row);
+                entries.push(AttributeEntry { key: *key, kind: *kind, bits, text });
+            } else if let Some(entry) = in_rest.next() {
+                let ((bits, text), key) = (rest.parts(entry), entries.key(rest.key(entry)));
+                entries.push(AttributeEntry { key, kind: rest.kind(entry), bits, text });
+            }
+        }
+        entries.end_record();
+    }
+}
+
+/// The pairs of key and type that most records of some batches have, the most frequent first.
+///
+/// A pair that fewer than one in `records_per_value_max` records have gets no column.
+pub(crate) fn frequent(batches: &[Arc<Batch>], records_per_value_max: usize) -> Vec<TypedKey> {
+    let mut counts: HashMap<(&str, ValueKind), usize, TextHash> = HashMap::default();
+    let mut records = 0;
+    for batch in batches {
+        records += batch.len();
+        for (number, typed) in batch.typed_keys().iter().enumerate() {
+            *counts.entry((&typed.key, typed.kind)).or_default() += batch.typed_count(number);
+        }
+        let rest = batch.rest();
+        for entry in 0..rest.len() {
+            if super::encode::is_scalar(rest.kind(entry)) {
+                *counts.entry((rest.key(entry), rest.kind(entry))).or_default() += 1;
+            }
+        }
+    }
+    let pairs = counts.into_iter().map(|((key, kind), count)| (TypedKey { key: key.into(), kind }, count));
+    most_frequent(pairs, records, records_per_value_max)
+}
+
+/// Like [`frequent`], from counts.
+fn most_frequent(
+    counts: impl Iterator<Item = (TypedKey, usize)>,
+    records: usize,
+    records_per_value_max: usize,
+) -> Vec<TypedKey> {
+    let enough = records.div_ceil(records_per_value_max.max(1)).max(1);
+    let mut frequent: Vec<(TypedKey, usize)> = counts.filter(|(_, count)| *count >= enough).collect();
+    frequent.sort_unstable_by(|(left, left_count), (right, right_count)| {
+        let order = |typed: &'_ TypedKey| (typed.key.clone(), typed.kind);
+        right_count.cmp(left_count).then_with(|| order(left).cmp(&order(right)))
+    });
+    frequent.into_iter().map(|(typed, _)| typed).collect()
+}
+
+/// Counts pairs of key and type over a sequence of batches, without holding them.
+#[derive(Debug, Default)]
+pub(crate) struct KeyCounts {
+    counts: HashMap<Box<str>, [usize; SCALARS.len()], TextHash>,
+    records: usize,
+}
+
+/// The types that get columns.
+const SCALARS: [ValueKind; 4] = [ValueKind::Str, ValueKind::Bool, ValueKind::Int, ValueKind::Double];
+/// From this many keys on, rare ones are forgotten.
+const KEYS_COUNTED: usize = 65_536;
+/// A key is rare when fewer than one in this many records had it so far: far fewer than a column needs.
+const RARE: usize = 512;
+
+impl KeyCounts {
+    /// Counts the keys of some records of a batch. Reads two of its columns.
+    pub(crate) fn add_some(&mut self, batch: &Batch, is_counted: &dyn Fn(usize) -> bool) {
+        let rest = batch.rest();
+        for row in (0..batch.len()).filter(|row| is_counted(*row)) {
+            for number in batch.attribute_order(row) {
+                if let Some(typed) = batch.typed_keys().get(usize::from(*number)) {
+                    self.count(&typed.key, typed.kind, 1);
+                }
+            }
+            rest.entries(row).for_each(|entry| self.count(rest.key(entry), rest.kind(entry), 1));
+            self.records += 1;
+        }
+        self.forget_rare();
+    }
+
+    /// Counts the keys of a batch. Reads two of its columns.
+    pub(crate) fn add(&mut self, batch: &Batch) {
+        let mut by_column = [0_usize; 1 << u8::BITS];
+        for row in 0..batch.len() {
+            batch.attribute_order(row).iter().for_each(|number| by_column[usize::from(*number)] += 1);
+        }
+        for (typed, count) in batch.typed_keys().iter().zip(by_column) {
+            self.count(&typed.key, typed.kind, count);
+        }
+        let rest = batch.rest();
+        for entry in 0..rest.len() {
+            self.count(rest.key(entry), rest.kind(entry), 1);
+        }
+        self.records += batch.len();
+        self.forget_rare();
+    }
+
+    fn forget_rare(&mut self) {
+        if self.counts.len() > KEYS_COUNTED {
+            let least = self.records / RARE;
+            self.counts.retain(|_, counts| counts.iter().any(|count| *count > least));
+        }
+    }
+
+    fn count(&mut self, key: &str, kind: ValueKind, count: usize) {
+        let Some(place) = SCALARS.iter().position(|scalar| *scalar == kind) else { return };
+        match self.counts.get_mut(key) {
+            Some(counts) => counts[place] += count,
+            None => {
+                let mut counts = [0; SCALARS.len()];
+                counts[place] = count;
+                self.counts.insert(key.into(), counts);
+            }
+        }
+    }
+
+    /// Like [`frequent`], over all counted batches.
+    pub(crate) fn frequent(self, records_per_value_max: usize) -> Vec<TypedKey> {
+        let pairs = self.counts.into_iter().flat_map(|(key, counts)| {
+            let of = move |(kind, count)| (TypedKey { key: key.clone(), kind }, count);
+            SCALARS.into_iter().zip(counts).map(of)
+        });
+        most_frequent(pairs, self.records, records_per_value_max)
+    }
+}

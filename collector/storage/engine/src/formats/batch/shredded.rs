@@ -1,0 +1,390 @@
+//! Reads the shredded lines of a row group: their columns, and the lines themselves.
+//!
+//! Like all columns of a batch, these are loaded on first use, and one that cannot be read looks empty and is reported by
+//! [`Batch::damage`].
+//!
+//! Start at [`ShreddedLines`].
+
+use super::{Batch, Columns, Stored};
+use crate::formats::attributes::{AttributeColumn, Strings, downcast};
+use crate::formats::layout::COMMON_COLUMNS;
+use crate::formats::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
+use crate::formats::shred::{
+    BodyKey, BodyKind, Placeholder, Referenced, Skeleton, Spelling, is_reference, may_spell, put_double,
+};
+use arrow_array::builder::StringBuilder;
+use arrow_array::cast::AsArray;
+use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray, new_null_array};
+use arrow_buffer::{BooleanBuffer, NullBuffer, OffsetBuffer};
+use arrow_schema::DataType;
+use model::json;
+use parking_lot::Mutex;
+use std::sync::{Arc, OnceLock};
+
+/// What was loaded of a row group's shredded lines.
+#[derive(Debug)]
+pub(super) struct Shreds {
+    /// The batch's column of bodies.
+    pub(super) body: usize,
+    skeletons: OnceLock<ArrayRef>,
+    /// The bodies as stored, which are empty for shredded lines.
+    kept: OnceLock<ArrayRef>,
+    /// By key: the values as the lines have them, and with their escapes resolved.
+    columns: Box<[(OnceLock<ArrayRef>, OnceLock<ArrayRef>)]>,
+    pages: Box<[OnceLock<StringArray>]>,
+    /// This and the following are results of `body_field.rs`.
+    pub(super) others: Mutex<Vec<(Box<str>, BooleanBuffer)>>,
+    pub(super) messages: OnceLock<Vec<(usize, BooleanBuffer)>>,
+    pub(super) has_empty_body: OnceLock<bool>,
+}
+
+/// The lines of a row group whose part has skeletons.
+#[derive(Debug, Clone, Copy)]
+pub struct ShreddedLines<'a> {
+    pub(super) batch: &'a Batch,
+    stored: &'a Stored,
+    pub(super) shreds: &'a Shreds,
+}
+
+impl Shreds {
+    /// `None` for a part without skeletons.
+    pub(super) fn of(group: &StoredGroup) -> Option<Shreds> {
+        let message = group.layout().message().filter(|_| !group.body_keys().is_empty())?;
+        Some(Shreds {
+            body: COMMON_COLUMNS + message.text,
+            skeletons: OnceLock::new(),
+            kept: OnceLock::new(),
+            columns: group.body_keys().iter().map(|_| Default::default()).collect(),
+            pages: vec![OnceLock::new(); group.records().div_ceil(MESSAGE_PAGE_RECORDS)].into(),
+            others: Mutex::default(),
+            messages: OnceLock::new(),
+            has_empty_body: OnceLock::new(),
+        })
+    }
+
+    pub(super) fn has_rendered(&self) -> bool {
+        self.pages.iter().any(|page| page.get().is_some())
+    }
+
+    /// An upper bound: a column without escapes counts twice.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let columns =
+            self.columns.iter().flat_map(|(written, plain)| [written, plain]).chain([&self.skeletons, &self.kept]);
+        let pages = self.pages.iter().filter_map(OnceLock::get).map(Array::get_array_memory_size);
+        columns.filter_map(OnceLock::get).map(Array::get_array_memory_size).chain(pages).sum()
+    }
+}
+
+impl Batch {
+    /// Its shredded lines; `None` for a batch of the head, and in a part without skeletons.
+    #[inline]
+    pub fn shredded(&self) -> Option<ShreddedLines<'_>> {
+        let Columns::Stored(stored) = &self.columns else { return None };
+        Some(ShreddedLines { batch: self, stored, shreds: stored.shreds.as_ref()? })
+    }
+}
+
+impl<'a> ShreddedLines<'a> {
+    /// The key of each column, by number.
+    pub fn keys(self) -> &'a [BodyKey] {
+        self.stored.group.body_keys()
+    }
+
+    /// False when no record of the row group has a value in a column. Reads nothing.
+    pub fn has_values(self, column: usize) -> bool {
+        self.stored.group.body_value_count(column) > 0
+    }
+
+    /// The values of a column. Those of [`BodyKind::Json`] are strings that hold JSON.
+    pub fn values(self, column: usize) -> AttributeColumn<'a> {
+        let written = self.written(column);
+        let AttributeColumn::Str(strings) = written else { return written };
+        if self.keys()[column].kind == BodyKind::Json {
+            return written;
+        }
+        let unescaped = self.shreds.columns[column].1.get_or_init(|| match strings {
+            Strings::Each(texts) => unescaped(texts),
+            Strings::Distinct { values, .. } if !has_backslash(values) => self.written_array(column).clone(),
+            Strings::Distinct { numbers, values } => Arc::new(DictionaryArray::new(numbers.clone(), unescaped(values))),
+        });
+        AttributeColumn::Str(Strings::of(unescaped))
+    }
+
+    /// False when no string of a column has all of these words. They must be words that no shape holds. Reads only the
+    /// index.
+    pub fn may_hold_words(self, column: usize, keys: &[u64]) -> bool {
+        let group = &self.stored.group;
+        keys.is_empty()
+            || group.has_other_messages()
+            || group.spelling(column) == Spelling::Escaped
+            || group.may_hold_message_words(keys).unwrap_or(true)
+    }
+
+    /// Like [`crate::StringColumn::equal_to`], for a column of strings.
+    pub fn equal_to(self, column: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
+        let group = &self.stored.group;
+        let is_possible = self.shreds.columns[column].0.get().is_none() && group.spelling(column) == Spelling::Literal;
+        is_possible.then(|| group.equal_in(group.body_root(column), texts))?
+    }
+
+    /// Calls `each` with the records whose number or bool in a column may be spelled with this lower-case piece.
+    pub fn scalars_with(self, column: usize, piece: &str, each: &mut dyn FnMut(usize)) {
+        let is_numeric = |points_max: usize| {
+            let mut runs = piece.strip_prefix('-').unwrap_or(piece).splitn(points_max + 1, '.');
+            runs.all(|run| run.bytes().all(|byte| byte.is_ascii_digit()))
+        };
+        let is_possible = match self.keys()[column].kind {
+            BodyKind::Bool => "true false".contains(piece),
+            BodyKind::Int => is_numeric(0),
+            BodyKind::Double => is_numeric(1),
+            BodyKind::Str | BodyKind::Json => false,
+        };
+        if is_possible {
+            let (values, mut text) = (self.written(column), Vec::new());
+            (0..self.batch.len())
+                .filter(|row| values.is_present(*row) && may_spell(&values, *row, piece, &mut text))
+                .for_each(each);
+        }
+    }
+
+    /// The bodies of some records. They are not cached.
+    pub fn render(self, rows: impl ExactSizeIterator<Item = usize>) -> StringArray {
+        let (mut renderer, skeletons) = (Renderer::new(self), self.skeletons());
+        self.texts(rows, None, |row, out| match skeletons.is_valid(row) && !skeletons.value(row).is_empty() {
+            true => renderer.put(row, out, |_| true),
+            false => out.extend_from_slice(self.kept(row).as_bytes()),
+        })
+    }
+
+    /// The body of one record. If it is shredded, its whole page is rendered and cached.
+    pub fn line(self, row: usize) -> &'a str {
+        match self.is_shredded(row) {
+            true => self.page(row / MESSAGE_PAGE_RECORDS).value(row % MESSAGE_PAGE_RECORDS),
+            false => self.kept(row),
+        }
+    }
+
+    /// Calls `judge` once for each distinct skeleton, and returns its result for each record. The result is `without` for
+    /// a record that has no fields, and `kept` for one that may have fields but is stored as text.
+    pub(super) fn by_skeleton<T: Copy>(self, [without, kept]: [T; 2], mut judge: impl FnMut(&str) -> T) -> Vec<T> {
+        let skeletons = self.skeletons();
+        let formats = skeletons.texts().iter().map(Option::unwrap_or_default);
+        let results: Vec<T> = formats.map(|format| if format.is_empty() { kept } else { judge(format) }).collect();
+        let of_row = |row| if skeletons.is_valid(row) { results[skeletons.code(row)] } else { without };
+        (0..self.batch.len()).map(of_row).collect()
+    }
+
+    /// Reads a format string into `skeleton`, which is empty after damage.
+    pub(crate) fn read_skeleton(self, format: &str, skeleton: &mut Skeleton) {
+        if skeleton.read(format, self.keys().len()).is_none() {
+            self.note_malformed("a skeleton is not a valid format string");
+            skeleton.clear();
+        }
+    }
+
+    /// The format string of each record: null without fields, and empty for a line that is stored as text.
+    pub fn skeletons(self) -> Strings<'a> {
+        let load = || self.load(self.stored.group.skeleton_root(), &DataType::Utf8);
+        Strings::of(self.shreds.skeletons.get_or_init(load))
+    }
+
+    pub(super) fn is_shredded(self, row: usize) -> bool {
+        self.has_any(row..row + 1)
+    }
+
+    /// True when one of these records is shredded.
+    pub fn has_any(self, mut rows: impl Iterator<Item = usize>) -> bool {
+        let skeletons = self.skeletons();
+        rows.any(|row| skeletons.is_valid(row) && !skeletons.value(row).is_empty())
+    }
+
+    /// A bit for each column that the skeleton of one of these records uses.
+    pub fn columns_of(self, rows: impl Iterator<Item = usize>) -> u128 {
+        let (skeletons, mut skeleton) = (self.skeletons(), Skeleton::default());
+        let (mut columns, mut recent) = (0, [usize::MAX; RECENT_SKELETONS]);
+        for row in rows.filter(|row| skeletons.is_valid(*row)) {
+            let code = skeletons.code(row);
+            if std::mem::replace(&mut recent[code % RECENT_SKELETONS], code) != code {
+                self.read_skeleton(skeletons.value(row), &mut skeleton);
+                columns = skeleton.placeholders.iter().fold(columns, |all, placeholder| all | 1 << placeholder.column);
+            }
+        }
+        columns
+    }
+
+    /// The bodies of the records from `number` times [`MESSAGE_PAGE_RECORDS`] on.
+    pub(super) fn page(self, number: usize) -> &'a StringArray {
+        let start = number * MESSAGE_PAGE_RECORDS;
+        let rows = start..self.batch.len().min(start + MESSAGE_PAGE_RECORDS);
+        self.shreds.pages[number].get_or_init(|| match self.stored.columns[self.shreds.body].get() {
+            Some(all) => all.as_string().slice(start, rows.len()),
+            None => self.render(rows),
+        })
+    }
+
+    /// All bodies. Columns that are loaded only for this are released afterwards, since a merge holds many row groups.
+    pub(super) fn render_all(self) -> StringArray {
+        let mut shreds = Shreds::of(&self.stored.group).expect("it has skeletons");
+        (shreds.skeletons, shreds.columns) = (self.shreds.skeletons.clone(), self.shreds.columns.clone());
+        let lines = ShreddedLines { shreds: &shreds, ..self };
+        // Otherwise the batch would keep the pages of the stored bodies.
+        lines.all_kept();
+        lines.render(0..self.batch.len())
+    }
+
+    /// The body of a record that is not shredded.
+    pub(super) fn kept(self, row: usize) -> &'a str {
+        if let Some(all) = self.stored.columns[self.shreds.body].get() {
+            return all.as_string::<i32>().value(row);
+        }
+        let pages = self.stored.text_pages.as_ref().filter(|_| self.shreds.kept.get().is_none());
+        // Reading the whole column reports an error.
+        if let Some(Ok(Some((texts, first)))) = pages.map(|pages| pages.page_of(&(row..row + 1))) {
+            return texts.value(row - first);
+        }
+        self.all_kept().value(row)
+    }
+
+    pub(super) fn all_kept(self) -> Strings<'a> {
+        let root = self.stored.group.file_layout().of_batch_column(self.shreds.body);
+        Strings::of(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
+    }
+
+    /// The values of a column as the lines have them.
+    pub fn written(self, column: usize) -> AttributeColumn<'a> {
+        let values = self.written_array(column);
+        match self.keys()[column].kind {
+            BodyKind::Str | BodyKind::Json => AttributeColumn::Str(Strings::of(values)),
+            BodyKind::Bool => AttributeColumn::Bool(downcast(values)),
+            BodyKind::Int => AttributeColumn::Int(downcast(values)),
+            BodyKind::Double => AttributeColumn::Double(downcast(values)),
+        }
+    }
+
+    fn written_array(self, column: usize) -> &'a ArrayRef {
+        self.shreds.columns[column].0.get_or_init(|| {
+            let kind = self.keys()[column].kind;
+            let stored = self.load(self.stored.group.body_root(column), &kind.data_type());
+            (kind == BodyKind::Str).then(|| self.expanded(Strings::of(&stored))).flatten().unwrap_or(stored)
+        })
+    }
+
+    /// The strings with their references resolved; `None` if they have none.
+    fn expanded(self, strings: Strings<'_>) -> Option<ArrayRef> {
+        if !has_backslash(strings.texts()) || !strings.texts().iter().flatten().any(is_reference) {
+            return None;
+        }
+        let (batch, layout) = (self.batch, self.stored.group.layout());
+        let (times, ids) = (|| batch.times(), |width| layout.ids(width, |column| batch.own_column(column)));
+        let mut referenced = Referenced::new(&times, &ids);
+        Some(Arc::new(self.texts(0..batch.len(), strings.nulls().cloned(), |row, out| {
+            if strings.is_valid(row) {
+                referenced.expand(row, strings.value(row), out);
+            }
+        })))
+    }
+
+    /// The texts that `put` writes for these records.
+    fn texts(
+        self,
+        rows: impl ExactSizeIterator<Item = usize>,
+        nulls: Option<NullBuffer>,
+        mut put: impl FnMut(usize, &mut Vec<u8>),
+    ) -> StringArray {
+        let (count, mut bytes, mut ends) = (rows.len(), Vec::new(), Vec::with_capacity(rows.len() + 1));
+        ends.push(0);
+        for row in rows {
+            put(row, &mut bytes);
+            let Ok(end) = i32::try_from(bytes.len()) else {
+                self.note_malformed("the lines of a row group are too long");
+                return StringArray::new_null(count);
+            };
+            ends.push(end);
+        }
+        bytes.shrink_to_fit();
+        StringArray::new(OffsetBuffer::new(ends.into()), bytes.into(), nulls)
+    }
+
+    fn load(self, root: usize, data_type: &DataType) -> ArrayRef {
+        self.stored.group.read_as(root, data_type).unwrap_or_else(|error| {
+            self.stored.note(error);
+            new_null_array(data_type, self.batch.len())
+        })
+    }
+
+    fn note_malformed(self, what: &str) {
+        self.stored.note(self.stored.group.malformed(what));
+    }
+}
+
+fn has_backslash(texts: &StringArray) -> bool {
+    memchr::memchr(b'\\', texts.value_data()).is_some()
+}
+
+fn unescaped(texts: &StringArray) -> ArrayRef {
+    if !has_backslash(texts) {
+        return Arc::new(texts.clone());
+    }
+    let mut plain = StringBuilder::with_capacity(texts.len(), texts.value_data().len());
+    plain.extend(texts.iter().map(|text| text.map(json::unescaped)));
+    Arc::new(plain.finish())
+}
+
+/// How many skeletons a renderer keeps ready.
+const RECENT_SKELETONS: usize = 256;
+
+/// Renders shredded lines, and loads only the columns that they need.
+#[derive(Debug)]
+pub(super) struct Renderer<'a> {
+    lines: ShreddedLines<'a>,
+    skeletons: Strings<'a>,
+    columns: Vec<Option<AttributeColumn<'a>>>,
+    /// By the remainder of their code.
+    recent: Vec<(Option<usize>, Skeleton)>,
+}
+
+impl<'a> Renderer<'a> {
+    pub(super) fn new(lines: ShreddedLines<'a>) -> Renderer<'a> {
+        let skeletons = lines.skeletons();
+        let recent = vec![Default::default(); skeletons.texts().len().min(RECENT_SKELETONS)];
+        Renderer { lines, skeletons, columns: vec![None; lines.keys().len()], recent }
+    }
+
+    /// Appends the line of a shredded record. The values of columns that are not wanted are blank.
+    #[inline]
+    pub(super) fn put(&mut self, row: usize, out: &mut Vec<u8>, is_wanted: impl Fn(usize) -> bool) {
+        let (lines, code) = (self.lines, self.skeletons.code(row));
+        let (known, skeleton) = &mut self.recent[code % RECENT_SKELETONS];
+        if known.replace(code) != Some(code) {
+            lines.read_skeleton(self.skeletons.value(row), skeleton);
+        }
+        skeleton.fill(out, |Placeholder { column, decimals, .. }, out| {
+            if !is_wanted(column) {
+                return put_blank(&lines.keys()[column], out);
+            }
+            match self.columns[column].get_or_insert_with(|| lines.written(column)) {
+                values if !values.is_present(row) => lines.note_malformed("a skeleton names a value that is missing"),
+                values => put_value(values, row, decimals, out),
+            }
+        });
+    }
+}
+
+/// Appends an empty string, or `null` in place of any other type.
+pub(super) fn put_blank(key: &BodyKey, out: &mut Vec<u8>) {
+    if key.kind != BodyKind::Str {
+        out.extend(b"null");
+    }
+}
+
+#[inline(always)]
+pub(super) fn put_value(values: &AttributeColumn<'_>, row: usize, decimals: u8, out: &mut Vec<u8>) {
+    match values {
+        AttributeColumn::Str(texts) => out.extend_from_slice(texts.value(row).as_bytes()),
+        AttributeColumn::Bool(flags) => out.extend_from_slice(if flags.value(row) { b"true" } else { b"false" }),
+        AttributeColumn::Int(numbers) => {
+            out.extend_from_slice(itoa::Buffer::new().format(numbers.value(row)).as_bytes())
+        }
+        AttributeColumn::Double(numbers) => put_double(numbers.value(row), decimals, out),
+    }
+}

@@ -1,0 +1,457 @@
+//! Decodes the values of a column, page by page.
+//!
+//! When only a few records of a page are wanted, only those are decoded: other texts are skipped, and other numbers are
+//! not touched.
+
+mod equal;
+mod prefixed;
+mod texts;
+
+pub(crate) use equal::EqualTexts;
+pub(crate) use prefixed::PREFIX_BYTES_MAX;
+pub(crate) use texts::{LENGTH_BYTES, plain_texts};
+
+use crate::formats::part::chunk_pages::{Layout, PackedPage};
+use crate::formats::part::packed_numbers::{read_deltas, read_places, read_values};
+use crate::formats::part::thrift::Unfamiliar;
+use crate::limits::GROUP_RECORDS;
+use arrow_array::types::{
+    ArrowPrimitiveType, BinaryType, Float64Type, Int64Type, TimestampNanosecondType, UInt8Type, UInt32Type, UInt64Type,
+    Utf8Type,
+};
+use arrow_array::{ArrayRef, BooleanArray, FixedSizeBinaryArray, PrimitiveArray, StringArray};
+use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder, Buffer, NullBuffer};
+use arrow_schema::{DataType, TimeUnit};
+use parquet::basic::Type;
+use std::cell::OnceCell;
+use std::sync::Arc;
+use texts::{DictionaryTexts, DistinctTexts, Texts, starts_of};
+
+/// The records of a page that are wanted.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Rows<'a> {
+    /// The number of the page's first record.
+    pub(crate) first: usize,
+    /// How many the page has.
+    pub(crate) count: usize,
+    /// The numbers of the wanted records, ascending; `None` for all.
+    pub(crate) only: Option<&'a [usize]>,
+}
+
+impl Rows<'_> {
+    /// All of a page.
+    pub(crate) fn all(count: usize) -> Rows<'static> {
+        Rows { first: 0, count, only: None }
+    }
+
+    fn len(&self) -> usize {
+        self.only.map_or(self.count, <[usize]>::len)
+    }
+}
+
+/// The values of a page.
+#[derive(Debug)]
+pub(crate) struct PageValues<'a> {
+    pub(crate) page: &'a PackedPage,
+    /// The bytes after the levels.
+    pub(crate) bytes: &'a [u8],
+    /// The number of non-null values.
+    pub(crate) there: usize,
+    pub(crate) nulls: Option<NullBuffer>,
+    pub(crate) dictionary: Option<&'a Dictionary<'a>>,
+}
+
+/// The page with the distinct values of a column, unpacked on first use.
+#[derive(Debug)]
+pub(crate) struct Dictionary<'a> {
+    chunk: &'a [u8],
+    page: PackedPage,
+    unpacked: OnceCell<Vec<u8>>,
+}
+
+impl<'a> Dictionary<'a> {
+    pub(crate) fn new(chunk: &'a [u8], page: PackedPage) -> Dictionary<'a> {
+        Dictionary { chunk, page, unpacked: OnceCell::new() }
+    }
+
+    /// How many values there are, and their bytes.
+    fn values(&self) -> Result<(usize, &[u8]), Unfamiliar> {
+        if !matches!(self.page.layout, Layout::Plain | Layout::Numbers) {
+            return Err(Unfamiliar);
+        }
+        // An empty page has nothing to unpack.
+        if self.page.is_empty() {
+            return Ok((0, &[]));
+        }
+        if self.unpacked.get().is_none() {
+            let unpacked = self.page.unpack(self.chunk)?;
+            self.unpacked.get_or_init(|| unpacked);
+        }
+        Ok((self.page.values, self.unpacked.get().ok_or(Unfamiliar)?))
+    }
+
+    /// All texts that it holds.
+    pub(crate) fn distinct(&self) -> Result<StringArray, Unfamiliar> {
+        let (count, bytes) = self.values()?;
+        plain_texts(bytes, count)
+    }
+
+    /// Locates the start of each text.
+    fn texts(&self) -> Result<DictionaryTexts<'_>, Unfamiliar> {
+        let (count, bytes) = self.values()?;
+        Ok(DictionaryTexts { bytes, starts: starts_of(bytes, count)? })
+    }
+}
+
+impl PageValues<'_> {
+    /// For each wanted record the index of its value among the non-null ones, ascending; `None` for a null.
+    fn places(&self, rows: Rows<'_>, only: &[usize]) -> Vec<Option<usize>> {
+        let Some(nulls) = &self.nulls else { return only.iter().map(|row| Some(row - rows.first)).collect() };
+        let (mut passed, mut there) = (0, 0);
+        let place = |row: &usize| {
+            let row = row - rows.first;
+            there += nulls.inner().slice(passed, row - passed).count_set_bits();
+            passed = row;
+            nulls.is_valid(row).then_some(there)
+        };
+        only.iter().map(place).collect()
+    }
+
+    fn dictionary(&self) -> Result<&Dictionary<'_>, Unfamiliar> {
+        self.dictionary.ok_or(Unfamiliar)
+    }
+}
+
+/// Gathers the values of a column.
+pub(crate) trait Gather {
+    /// False when the next page need not be unpacked.
+    fn needs(&mut self, _page: &PackedPage, _dictionary: Option<&Dictionary<'_>>) -> Result<bool, Unfamiliar> {
+        Ok(true)
+    }
+
+    /// Adds the wanted values of the next page.
+    fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar>;
+
+    /// Returns all values that were added.
+    fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar>;
+}
+
+/// Returns a decoder from the physical type in a file to an array type, for about `expected` values. `distinct` is the
+/// dictionary of strings, if it was read already.
+pub(crate) fn gather(
+    data_type: &DataType,
+    physical: Type,
+    expected: usize,
+    distinct: Option<&StringArray>,
+) -> Result<Box<dyn Gather>, Unfamiliar> {
+    // This program writes no larger row groups.
+    let capacity = expected.min(GROUP_RECORDS);
+    Ok(match (data_type, physical) {
+        (DataType::Int64, Type::INT64) => numbers::<Int64Type>(data_type, capacity, u64::cast_signed),
+        (DataType::Timestamp(TimeUnit::Nanosecond, _), Type::INT64) => {
+            numbers::<TimestampNanosecondType>(data_type, capacity, u64::cast_signed)
+        }
+        (DataType::UInt64, Type::INT64) => numbers::<UInt64Type>(data_type, capacity, |number| number),
+        (DataType::UInt32, Type::INT32) => numbers::<UInt32Type>(data_type, capacity, |number| {
+            let [a, b, c, d, ..] = number.to_le_bytes();
+            u32::from_le_bytes([a, b, c, d])
+        }),
+        (DataType::UInt8, Type::INT32) => numbers::<UInt8Type>(data_type, capacity, |number| number.to_le_bytes()[0]),
+        (DataType::Float64, Type::DOUBLE) => numbers::<Float64Type>(data_type, capacity, f64::from_bits),
+        (DataType::Boolean, Type::BOOLEAN) => Box::new(Flags::default()),
+        (DataType::Utf8, Type::BYTE_ARRAY) => Box::new(Texts::<Utf8Type>::default()),
+        (DataType::Binary, Type::BYTE_ARRAY) => Box::new(Texts::<BinaryType>::default()),
+        (DataType::Dictionary(number, text), Type::BYTE_ARRAY)
+            if **number == DataType::Int32 && **text == DataType::Utf8 =>
+        {
+            Box::new(DistinctTexts::new(distinct.cloned()))
+        }
+        (DataType::FixedSizeBinary(width), Type::FIXED_LEN_BYTE_ARRAY) => {
+            let width = usize::try_from(*width).map_err(|_| Unfamiliar)?;
+            Box::new(Fixed { width, bytes: Vec::with_capacity(capacity.saturating_mul(width)) })
+        }
+        _ => return Err(Unfamiliar),
+    })
+}
+
+/// Which of the decoded values are non-null.
+#[derive(Debug, Default)]
+struct Nulls {
+    /// Allocated at the first null.
+    valid: Option<BooleanBufferBuilder>,
+}
+
+impl Nulls {
+    /// `before` is the number of values that were added earlier.
+    fn take(&mut self, before: usize, nulls: Option<&NullBuffer>, rows: Rows<'_>) {
+        if self.valid.is_none() && nulls.is_some() {
+            let mut valid = BooleanBufferBuilder::new(before + rows.len());
+            valid.append_n(before, true);
+            self.valid = Some(valid);
+        }
+        match (&mut self.valid, nulls, rows.only) {
+            (None, ..) => {}
+            (Some(valid), None, _) => valid.append_n(rows.len(), true),
+            (Some(valid), Some(nulls), None) => valid.append_buffer(nulls.inner()),
+            (Some(valid), Some(nulls), Some(only)) => {
+                only.iter().for_each(|row| valid.append(nulls.is_valid(row - rows.first)));
+            }
+        }
+    }
+
+    fn finish(self) -> Option<NullBuffer> {
+        let nulls = NullBuffer::new(self.valid?.finish());
+        Some(nulls).filter(|nulls| nulls.null_count() > 0)
+    }
+}
+
+struct Numbers<T: ArrowPrimitiveType, F> {
+    data_type: DataType,
+    of: F,
+    numbers: Vec<T::Native>,
+    nulls: Nulls,
+}
+
+fn numbers<T: ArrowPrimitiveType>(
+    data_type: &DataType,
+    capacity: usize,
+    of: impl Fn(u64) -> T::Native + Copy + 'static,
+) -> Box<dyn Gather> {
+    let (numbers, nulls) = (Vec::with_capacity(capacity), Nulls::default());
+    Box::new(Numbers::<T, _> { data_type: data_type.clone(), of, numbers, nulls })
+}
+
+impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
+    /// Each type is 8 bytes in a file, or an INT32.
+    const WIDTH: usize = if size_of::<T::Native>() == 8 { 8 } else { 4 };
+
+    fn plain(bytes: &[u8], count: usize, of: F) -> Result<Vec<T::Native>, Unfamiliar> {
+        let bytes = count.checked_mul(Self::WIDTH).and_then(|length| bytes.get(..length)).ok_or(Unfamiliar)?;
+        Ok(match Self::WIDTH {
+            8 => bytes.as_chunks().0.iter().map(|number| of(u64::from_le_bytes(*number))).collect(),
+            _ => bytes.as_chunks().0.iter().map(|number| of(u32::from_le_bytes(*number).into())).collect(),
+        })
+    }
+
+    /// All non-null values.
+    fn dense(&self, values: &PageValues<'_>) -> Result<Vec<T::Native>, Unfamiliar> {
+        let (bytes, there, of, width) = (values.bytes, values.there, self.of, Self::WIDTH);
+        Ok(match values.page.layout {
+            Layout::Plain => Self::plain(bytes, there, of)?,
+            Layout::Delta if width == 8 => read_deltas(bytes, there)?.into_iter().map(of).collect(),
+            Layout::Split if width == 8 => SplitNumbers::new(bytes, there, width)?.all().into_iter().map(of).collect(),
+            Layout::Split => SplitNumbers::new(bytes, there, width)?.all_short().map(of).collect(),
+            Layout::Delta | Layout::Prefixed => return Err(Unfamiliar),
+            Layout::Numbers => {
+                let (count, distinct) = values.dictionary()?.values()?;
+                read_values(bytes, there, &Self::plain(distinct, count, of)?)?
+            }
+        })
+    }
+
+    /// Adds only the wanted values.
+    fn take_only(&mut self, values: &PageValues<'_>, places: &[Option<usize>]) -> Result<(), Unfamiliar> {
+        let (bytes, of, width) = (values.bytes, self.of, Self::WIDTH);
+        let mut take = |at: &dyn Fn(usize) -> Result<u64, Unfamiliar>| {
+            for place in places {
+                let number = place.map(at).transpose()?;
+                self.numbers.push(number.map(of).unwrap_or_default());
+            }
+            Ok(())
+        };
+        match values.page.layout {
+            Layout::Plain => take(&|place| plain_number(bytes, width, place)),
+            Layout::Delta if width == 8 => {
+                let numbers = read_deltas(bytes, values.there)?;
+                take(&|place| numbers.get(place).copied().ok_or(Unfamiliar))
+            }
+            Layout::Split => {
+                let numbers = SplitNumbers::new(bytes, values.there, width)?;
+                take(&|place| Ok(numbers.get(place)))
+            }
+            Layout::Delta | Layout::Prefixed => Err(Unfamiliar),
+            Layout::Numbers => {
+                let (_, distinct) = values.dictionary()?.values()?;
+                let numbers = read_places(bytes, values.there)?;
+                take(&|place| plain_number(distinct, width, place_of(numbers.get(place))?))
+            }
+        }
+    }
+}
+
+impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Gather for Numbers<T, F> {
+    fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
+        self.nulls.take(self.numbers.len(), values.nulls.as_ref(), rows);
+        if values.there == 0 {
+            self.numbers.resize(self.numbers.len() + rows.len(), T::Native::default());
+            return Ok(());
+        }
+        match rows.only {
+            None => {
+                let dense = self.dense(values)?;
+                spread(&mut self.numbers, dense, rows.count, values.nulls.as_ref())
+            }
+            Some(only) => self.take_only(values, &values.places(rows, only)),
+        }
+    }
+
+    fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
+        let numbers = PrimitiveArray::<T>::try_new(self.numbers.into(), self.nulls.finish()).map_err(|_| Unfamiliar)?;
+        // The type of a time also includes its zone.
+        Ok(Arc::new(numbers.with_data_type(self.data_type)))
+    }
+}
+
+#[derive(Debug, Default)]
+struct Flags {
+    flags: Vec<bool>,
+    nulls: Nulls,
+}
+
+impl Gather for Flags {
+    fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
+        self.nulls.take(self.flags.len(), values.nulls.as_ref(), rows);
+        if values.page.layout != Layout::Plain || values.bytes.len() < values.there.div_ceil(8) {
+            return Err(Unfamiliar);
+        }
+        let dense = BooleanBuffer::new(Buffer::from(values.bytes), 0, values.there);
+        match rows.only {
+            None => spread(&mut self.flags, dense.iter().collect(), rows.count, values.nulls.as_ref()),
+            Some(only) => {
+                let places = values.places(rows, only);
+                self.flags.extend(places.iter().map(|place| place.is_some_and(|place| dense.value(place))));
+                Ok(())
+            }
+        }
+    }
+
+    fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
+        Ok(Arc::new(BooleanArray::new(BooleanBuffer::from(self.flags), self.nulls.finish())))
+    }
+}
+
+#[derive(Debug)]
+struct Fixed {
+    width: usize,
+    bytes: Vec<u8>,
+}
+
+impl Gather for Fixed {
+    fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
+        let (width, bytes) = (self.width, values.bytes);
+        if values.page.layout == Layout::Numbers && values.nulls.is_none() {
+            let (count, distinct) = values.dictionary()?.values()?;
+            if width.checked_mul(count) != Some(distinct.len()) {
+                return Err(Unfamiliar);
+            }
+            let numbers = read_places(bytes, rows.count)?;
+            let mut take = |place: usize| {
+                let number = place_of(numbers.get(place)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
+                // Trace ids have this width, and a copy of a known length needs no call.
+                match distinct[number * width..].first_chunk::<16>() {
+                    Some(id) if width == id.len() => self.bytes.extend_from_slice(id),
+                    _ => self.bytes.extend_from_slice(&distinct[number * width..][..width]),
+                }
+                Ok(())
+            };
+            return match rows.only {
+                None => (0..rows.count).try_for_each(take),
+                Some(only) => only.iter().try_for_each(|row| take(row - rows.first)),
+            };
+        }
+        let are_all = width.checked_mul(rows.count) == Some(bytes.len());
+        if values.page.layout != Layout::Plain || values.nulls.is_some() || !are_all {
+            return Err(Unfamiliar);
+        }
+        match rows.only {
+            None => self.bytes.extend_from_slice(bytes),
+            Some(only) => {
+                let place = |row: &usize| (row - rows.first) * width;
+                only.iter().for_each(|row| self.bytes.extend_from_slice(&bytes[place(row)..][..width]));
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
+        let width = i32::try_from(self.width).map_err(|_| Unfamiliar)?;
+        let ids = FixedSizeBinaryArray::try_new(width, Buffer::from_vec(self.bytes), None);
+        Ok(Arc::new(ids.map_err(|_| Unfamiliar)?))
+    }
+}
+
+/// An index into the dictionary.
+fn place_of(number: Option<&i32>) -> Result<usize, Unfamiliar> {
+    number.and_then(|number| usize::try_from(*number).ok()).ok_or(Unfamiliar)
+}
+
+fn plain_number(bytes: &[u8], width: usize, place: usize) -> Result<u64, Unfamiliar> {
+    let rest = place.checked_mul(width).and_then(|start| bytes.get(start..)).ok_or(Unfamiliar)?;
+    rest.get(..width).map(widened).ok_or(Unfamiliar)
+}
+
+fn widened(number: &[u8]) -> u64 {
+    let mut wide = [0; 8];
+    wide[..number.len()].copy_from_slice(number);
+    u64::from_le_bytes(wide)
+}
+
+/// Numbers that are split by byte: the first bytes of all of them, then the second bytes, and so on.
+#[derive(Debug, Clone, Copy)]
+struct SplitNumbers<'a> {
+    bytes: &'a [u8],
+    count: usize,
+}
+
+impl SplitNumbers<'_> {
+    fn new(bytes: &[u8], count: usize, width: usize) -> Result<SplitNumbers<'_>, Unfamiliar> {
+        if count.checked_mul(width) == Some(bytes.len()) { Ok(SplitNumbers { bytes, count }) } else { Err(Unfamiliar) }
+    }
+
+    /// All numbers, which have four bytes each.
+    fn all_short(self) -> impl Iterator<Item = u64> {
+        let [a, b, c, d] = [0, 1, 2, 3].map(|byte| &self.bytes[byte * self.count..][..self.count]);
+        let joined = |(((a, b), c), d): (((&u8, &u8), &u8), &u8)| u64::from(u32::from_le_bytes([*a, *b, *c, *d]));
+        a.iter().zip(b).zip(c).zip(d).map(joined)
+    }
+
+    fn all(self) -> Vec<u64> {
+        let mut numbers = vec![0; self.count];
+        for (byte, bytes) in self.bytes.chunks_exact(self.count.max(1)).enumerate() {
+            // The high bytes of most integers are zero.
+            if bytes.iter().fold(0, |any, byte| any | byte) != 0 {
+                numbers.iter_mut().zip(bytes).for_each(|(number, own)| *number |= u64::from(*own) << (8 * byte));
+            }
+        }
+        numbers
+    }
+
+    /// `place` is less than the count.
+    fn get(self, place: usize) -> u64 {
+        u64::from_le_bytes(std::array::from_fn(|byte| self.bytes.get(byte * self.count + place).copied().unwrap_or(0)))
+    }
+}
+
+/// Appends the non-null values to `all`, with a default in place of each null.
+fn spread<V: Copy + Default>(
+    all: &mut Vec<V>,
+    dense: Vec<V>,
+    count: usize,
+    nulls: Option<&NullBuffer>,
+) -> Result<(), Unfamiliar> {
+    if dense.len() != count - nulls.map_or(0, NullBuffer::null_count) {
+        return Err(Unfamiliar);
+    }
+    let Some(nulls) = nulls else {
+        match all.is_empty() {
+            true => *all = dense,
+            false => all.extend_from_slice(&dense),
+        }
+        return Ok(());
+    };
+    let first = all.len();
+    all.resize(first + count, V::default());
+    let places = &mut all[first..];
+    nulls.valid_indices().zip(dense).for_each(|(place, value)| places[place] = value);
+    Ok(())
+}

@@ -1,0 +1,493 @@
+//! One row group of a part, whose columns are read on demand.
+
+use crate::formats::attributes::{IN_REST, TypedKey};
+use crate::formats::batch::{Batch, typed_field};
+use crate::formats::layout::{COMMON_COLUMNS, Layout};
+use crate::formats::part::chunk_pages::has_whole_headers;
+use crate::formats::part::error::PartError;
+use crate::formats::part::flat_column::FlatColumn;
+use crate::formats::part::group_facts::GroupFacts;
+use crate::formats::part::index_file::Section;
+use crate::formats::part::list_column::ListColumn;
+use crate::formats::part::open::{Contents, OpenFile, Ranges};
+use crate::formats::part::records_file::PackedChunk;
+use crate::formats::part::rollup::KeyPlace;
+use crate::formats::part::schema::FileLayout;
+use crate::formats::part::text_pages::TextPages;
+use crate::formats::part::thrift::Unfamiliar;
+use crate::formats::shred::{BodyKey, Spelling};
+use arrow_array::{
+    Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
+    UInt8Array, UInt32Array, new_null_array,
+};
+use arrow_buffer::BooleanBuffer;
+use arrow_schema::DataType;
+use bytes::Bytes;
+use model::{Stream, TimeRange, ValueKind};
+use parquet::arrow::ProjectionMask;
+use parquet::arrow::arrow_reader::{ParquetRecordBatchReaderBuilder, RowSelection};
+use parquet::errors::ParquetError;
+use parquet::file::metadata::ColumnChunkMetaData;
+use std::ops::Range;
+use std::sync::Arc;
+use text_index::{CharacterSet, EscapedWords, ShapeList, ShapeMatcher, ShapeResult};
+
+/// A row group of a part. Cheap to make and to copy; it reads nothing by itself.
+#[derive(Debug, Clone)]
+pub struct StoredGroup {
+    contents: Arc<Contents>,
+    layout: Arc<Layout>,
+    number: usize,
+    /// The records that are read, ascending; `None` for all.
+    only: Option<Arc<[usize]>>,
+    /// The file of records, opened at the first read.
+    file: Arc<OpenFile>,
+}
+
+/// The batch's columns of times and of streams.
+const TIME: usize = 0;
+const STREAM: usize = 2;
+
+impl StoredGroup {
+    pub(crate) fn new(contents: Arc<Contents>, layout: Arc<Layout>, number: usize, file: Arc<OpenFile>) -> StoredGroup {
+        StoredGroup { contents, layout, number, only: None, file }
+    }
+
+    /// Opens it as a batch. Columns are read on first use; the file then stays open as long as the batch exists.
+    pub fn open(mut self) -> Batch {
+        // A separate handle: the value that this was cloned from may live longer.
+        self.file = Arc::default();
+        let layout = self.layout.clone();
+        Batch::stored(&layout, self)
+    }
+
+    /// Opens some of its records as a batch, by their ascending numbers. Pages that hold none of them are not unpacked.
+    pub fn open_only(mut self, rows: &[usize]) -> Batch {
+        debug_assert!(
+            rows.is_sorted_by(|one, next| one < next) && rows.last().is_none_or(|last| *last < self.all_records())
+        );
+        self.only = Some(rows.into());
+        self.open()
+    }
+
+    /// How many records it has.
+    pub fn records(&self) -> usize {
+        self.only.as_ref().map_or_else(|| self.all_records(), |only| only.len())
+    }
+
+    fn all_records(&self) -> usize {
+        self.contents.groups[self.number].records as usize
+    }
+
+    /// The times it holds.
+    pub fn time_range(&self) -> TimeRange {
+        self.contents.groups[self.number].times()
+    }
+
+    /// Covers its records from their starts to their ends.
+    pub fn extent(&self) -> TimeRange {
+        self.contents.groups[self.number].extent()
+    }
+
+    /// The lowest sequence, and one past the highest.
+    pub fn sequence_range(&self) -> Range<u64> {
+        self.contents.groups[self.number].sequences()
+    }
+
+    /// Bytes of its texts, unpacked.
+    pub fn text_bytes(&self) -> u64 {
+        self.contents.groups[self.number].text_bytes
+    }
+
+    /// Identifies the part: equal for all of its row groups that were listed together.
+    pub fn part_key(&self) -> usize {
+        Arc::as_ptr(&self.contents).addr()
+    }
+
+    /// Its number in the part, from 0.
+    pub fn number(&self) -> usize {
+        self.number
+    }
+
+    /// Where its part stores the values of an attribute key.
+    pub fn key_place(&self, key: &str) -> KeyPlace {
+        self.contents.key_place(key).unwrap_or(KeyPlace::Anywhere)
+    }
+
+    /// False when no record of its part has an attribute of its own whose key passes the test.
+    pub fn may_have_key(&self, test: &dyn Fn(&str) -> bool) -> bool {
+        let Ok(others) = self.contents.other_keys() else { return true };
+        self.contents.typed.iter().any(|typed| test(&typed.key))
+            || others.as_ref().as_ref().is_none_or(|others| others.iter().any(test))
+    }
+
+    /// True when all values of a key are strings in one column, so that the word set of values covers them.
+    pub fn has_strings_in_column_only(&self, key: &str) -> bool {
+        let is_of_strings = |number: usize| self.contents.typed[number].kind == ValueKind::Str;
+        matches!(self.key_place(key), KeyPlace::Column(number) if is_of_strings(number))
+    }
+
+    /// For each record the number of its message's shape; null when it has none.
+    pub fn shapes(&self) -> Result<UInt32Array, PartError> {
+        let root = self.contents.file_layout.shape();
+        let root = root.ok_or_else(|| PartError::malformed(&self.contents.path, "its records have no shapes"))?;
+        let column = self.read(root, None)?;
+        let shapes = column.as_any().downcast_ref::<UInt32Array>().cloned();
+        let shapes = shapes.filter(|shapes| shapes.len() == self.records());
+        shapes.ok_or_else(|| PartError::malformed(&self.contents.path, "its shapes are not of their type"))
+    }
+
+    /// How many shapes the part has.
+    pub fn shape_count(&self) -> Result<u32, PartError> {
+        Ok(self.contents.shapes()?.count())
+    }
+
+    /// The texts of the part's shapes, by number; `None` when they are too many to be cached, or damaged.
+    pub fn small_shape_list(&self) -> Option<Arc<ShapeList>> {
+        self.contents.small_shape_list().ok().flatten()
+    }
+
+    /// Which of the part's shapes always contain the needle, and which may.
+    pub fn find_shapes(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> Result<ShapeResult, PartError> {
+        let shapes = self.contents.shapes()?;
+        // If the forms cannot be read, more shapes remain candidates.
+        let forms = shapes.needs_forms(matcher, escaped).then(|| self.contents.forms().ok()).flatten();
+        let forms = forms.as_ref().and_then(|forms| forms.as_ref().as_ref());
+        self.contents.stored(shapes.find(matcher, escaped, forms))
+    }
+
+    /// False when no message holds all of these words outside of its shape, variables and messages without a shape alike.
+    pub fn may_hold_message_words(&self, keys: &[u64]) -> Result<bool, PartError> {
+        Ok(self.contents.message_words(self.number)?.as_ref().as_ref().is_none_or(|words| words.may_hold_all(keys)))
+    }
+
+    /// False when no string among the attributes, and no id, holds all of these words.
+    pub fn may_hold_value_words(&self, keys: &[u64]) -> Result<bool, PartError> {
+        Ok(self.contents.value_words(self.number)?.as_ref().as_ref().is_none_or(|words| words.may_hold_all(keys)))
+    }
+
+    /// False when no string among the attributes has these letters.
+    pub fn may_hold_value_letters(&self, trigrams: &[u16]) -> Result<bool, PartError> {
+        let letters = self.contents.value_letters(self.number)?;
+        Ok(letters.as_ref().as_ref().is_none_or(|letters| letters.may_hold_all(trigrams)))
+    }
+
+    /// False when no variable of a message with a shape has these letters.
+    pub fn may_hold_letters(&self, trigrams: &[u16]) -> Result<bool, PartError> {
+        Ok(self.contents.letters(self.number)?.as_ref().as_ref().is_none_or(|letters| letters.may_hold_all(trigrams)))
+    }
+
+    /// False when one of these folded characters occurs in no string of the typed column `typed`. For `None`, checks
+    /// all attributes without a column of their own.
+    pub(crate) fn may_hold_characters(&self, typed: Option<usize>, folded: CharacterSet) -> bool {
+        let Ok(characters) = self.contents.characters(self.number) else { return true };
+        characters.as_ref().as_ref().is_none_or(|characters| {
+            let own = match typed {
+                Some(number) => characters.typed.get(number).copied(),
+                None => Some(characters.rest),
+            };
+            own.is_none_or(|own| own.may_fold_to(folded))
+        })
+    }
+
+    /// True when some message is not a string; no words and no shape tell anything about it.
+    pub fn has_other_messages(&self) -> bool {
+        self.contents.groups[self.number].has_other_messages
+    }
+
+    /// True when some message that is a string has no shape.
+    pub fn has_unshaped(&self) -> bool {
+        self.contents.groups[self.number].has_unshaped
+    }
+
+    pub(crate) fn typed_keys(&self) -> Arc<[TypedKey]> {
+        self.contents.typed.clone()
+    }
+
+    pub(crate) fn streams(&self) -> Arc<[Arc<Stream>]> {
+        self.contents.streams.clone()
+    }
+
+    /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
+    /// dictionary, or after an error, which reading the column will report.
+    pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
+        let (leaf, column) = self.whole_leaf(self.file_layout().of_batch_column(index))?;
+        column.dictionary_page_offset()?;
+        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
+        let records = self.all_records();
+        FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct().ok()?
+    }
+
+    /// For each record whether its string in a column of the file is one of these. `None` after an error, which reading
+    /// the column will report.
+    pub(crate) fn equal_in(&self, root: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
+        let (leaf, column) = self.whole_leaf(root)?;
+        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
+        let records = self.all_records();
+        FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.equal_to(texts).ok()
+    }
+
+    /// The leaf of a column of the file, and its chunk's metadata; `None` for lists, and when only some records are read.
+    fn whole_leaf(&self, root: usize) -> Option<(usize, &ColumnChunkMetaData)> {
+        let leaves = self.contents.leaves.get(root)?;
+        let group = self.contents.metadata.metadata().row_group(self.number);
+        (self.only.is_none() && leaves.len() == 1).then(|| (leaves.start, group.column(leaves.start)))
+    }
+
+    /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
+    pub(crate) fn load(&self, index: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
+        let column = self.read(self.contents.file_layout.of_batch_column(index), distinct)?;
+        let column = if index == TIME { plain_times(&column) } else { Some(column) };
+        let expected = self.data_type(index);
+        match column.filter(|column| is_same_type(column.data_type(), &expected) && column.len() == self.records()) {
+            Some(column) if self.has_sense(index, &*column) => Ok(named_as_today(column, &expected)),
+            Some(_) => Err(PartError::malformed(&self.contents.path, format!("column {index} holds invalid values"))),
+            None => Err(PartError::malformed(&self.contents.path, format!("column {index} is not of type {expected}"))),
+        }
+    }
+
+    /// False when a column of the right type refers to streams, attribute columns or kinds of values that do not exist.
+    fn has_sense(&self, index: usize, column: &dyn Array) -> bool {
+        let are_kinds = |kinds: &dyn Array| {
+            let kinds = kinds.as_any().downcast_ref::<UInt8Array>();
+            kinds.is_none_or(|kinds| kinds.values().iter().all(|kind| ValueKind::from_byte(*kind).is_some()))
+        };
+        let kind = self.layout.message().and_then(|message| message.kind).map(|kind| COMMON_COLUMNS + kind);
+        if index == STREAM {
+            let count = self.contents.streams.len();
+            let numbers = column.as_any().downcast_ref::<UInt32Array>();
+            // A loop without an early exit is several times faster.
+            let highest = |numbers: &UInt32Array| numbers.values().iter().fold(0, |high, number| high.max(*number));
+            return numbers.is_none_or(|numbers| (highest(numbers) as usize) < count);
+        }
+        if index == self.layout.attribute_layout().order {
+            let count = self.contents.typed.len();
+            let orders = column.as_any().downcast_ref::<BinaryArray>();
+            let is_column = |number: &u8| *number == IN_REST || usize::from(*number) < count;
+            return orders.is_none_or(|orders| orders.value_data().iter().all(is_column));
+        }
+        if index == self.layout.attribute_layout().rest {
+            let entries = column.as_any().downcast_ref::<ListArray>().map(|lists| lists.values().clone());
+            let entries = entries.and_then(|entries| entries.as_any().downcast_ref::<StructArray>().cloned());
+            return entries.is_none_or(|entries| entries.columns().iter().all(|column| are_kinds(&**column)));
+        }
+        kind != Some(index) || are_kinds(column)
+    }
+
+    /// Its metadata from the index.
+    pub(crate) fn facts(&self) -> GroupFacts {
+        self.contents.groups[self.number]
+    }
+
+    /// The positions of the columns in its file.
+    pub(crate) fn file_layout(&self) -> FileLayout {
+        self.contents.file_layout
+    }
+
+    /// One of its sections of the index, as stored.
+    pub(crate) fn index_section(&self, section: Section) -> Result<Option<Vec<u8>>, PartError> {
+        self.contents.index.section(section, u32::try_from(self.number).unwrap_or(u32::MAX))
+    }
+
+    /// The chunks of a column of the file, packed and checked.
+    pub(crate) fn chunks(&self, root: usize) -> Result<Vec<PackedChunk>, PartError> {
+        let contents = &*self.contents;
+        let leaves = contents.leaves.get(root).cloned();
+        let leaves = leaves.ok_or_else(|| PartError::malformed(&contents.path, format!("it has no column {root}")))?;
+        let chunk = |leaf| {
+            let ranges = vec![contents.read_chunk(&self.file, self.number, leaf)?];
+            let bytes = Ranges { file_bytes: contents.bytes, ranges };
+            let metadata = contents.metadata.metadata().row_group(self.number).column(leaf).clone();
+            Ok(PackedChunk { bytes, metadata, records: self.all_records() as u64 })
+        };
+        leaves.map(chunk).collect()
+    }
+
+    /// The pages of its messages; `None` where there are no messages, or when only some records are read.
+    pub(crate) fn text_pages(&self) -> Option<TextPages> {
+        let text = COMMON_COLUMNS + self.layout.message()?.text;
+        let leaf = self.contents.leaves.get(self.contents.file_layout.of_batch_column(text))?.start;
+        let pages = TextPages::new(self.contents.clone(), self.file.clone(), self.number, leaf, self.records());
+        Some(pages).filter(|_| self.only.is_none())
+    }
+
+    /// A column of empty values.
+    pub(crate) fn blank(&self, index: usize) -> ArrayRef {
+        new_null_array(&self.data_type(index), self.records())
+    }
+
+    fn data_type(&self, index: usize) -> DataType {
+        let fixed = self.layout.batch_fields().nth(index).map(|field| field.data_type().clone());
+        fixed.unwrap_or_else(|| {
+            let number = index - self.layout.attribute_layout().first_typed;
+            typed_field(&self.contents.typed[number]).data_type().clone()
+        })
+    }
+
+    /// Reads a column of the file.
+    pub(crate) fn read(&self, root: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
+        let contents = &*self.contents;
+        let missing = || PartError::malformed(&contents.path, format!("it has no column {root}"));
+        let leaves = contents.leaves.get(root).cloned().ok_or_else(missing)?;
+        let read = |leaf| contents.read_chunk(&self.file, self.number, leaf);
+        let ranges = leaves.clone().map(read).collect::<Result<Vec<(u64, Bytes)>, _>>()?;
+        // The library reads the forms that this program does not write, and reports damage.
+        if let Ok(column) = self.read_by_hand(root, leaves, &ranges, distinct) {
+            return Ok(column);
+        }
+        if !ranges.iter().all(|(_, chunk)| has_whole_headers(chunk)) {
+            return Err(PartError::malformed(&contents.path, "the pages of a column chunk are not contiguous"));
+        }
+        let ranges = Ranges { file_bytes: contents.bytes, ranges };
+        let mask = ProjectionMask::roots(contents.metadata.parquet_schema(), [root]);
+        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(ranges, contents.metadata.clone())
+            .with_row_groups(vec![self.number])
+            .with_projection(mask)
+            .with_batch_size(self.records());
+        let reader = match &self.only {
+            None => reader,
+            Some(only) => {
+                let ranges = only.iter().map(|row| *row..row + 1);
+                reader.with_row_selection(RowSelection::from_consecutive_ranges(ranges, self.all_records()))
+            }
+        };
+        let mut reader = PartError::guard_parquet("read", &contents.path, || reader.build())?;
+        let next = || reader.next().transpose().map_err(|error| ParquetError::External(Box::new(error)));
+        match PartError::guard_parquet("unpack", &contents.path, next)? {
+            Some(batch) => Ok(batch.column(0).clone()),
+            None => Err(PartError::malformed(&contents.path, "a row group has no records")),
+        }
+    }
+}
+
+/// The columns of shredded lines. They are numbered as in [`StoredGroup::body_keys`].
+impl StoredGroup {
+    /// The most memory that reading them takes in addition to [`StoredGroup::text_bytes`].
+    ///
+    /// The sizes of their chunks do not tell: resolving references also expands a dictionary.
+    pub fn shredded_bytes(&self) -> u64 {
+        if self.body_keys().is_empty() {
+            return 0;
+        }
+        let used = (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0).count();
+        // The skeletons are one more column.
+        let slot_bytes = (used + 1) * self.all_records() * size_of::<u64>();
+        (crate::limits::SHREDDED_TEXT_COPIES - 1) * self.text_bytes() + slot_bytes as u64
+    }
+
+    pub(crate) fn body_keys(&self) -> &[BodyKey] {
+        &self.contents.body
+    }
+
+    /// The column of the file that holds the skeletons.
+    pub(crate) fn skeleton_root(&self) -> usize {
+        self.file_layout().first_typed() + self.contents.typed.len()
+    }
+
+    pub(crate) fn body_root(&self, column: usize) -> usize {
+        self.skeleton_root() + 1 + column
+    }
+
+    /// How many of all its records have a value in a column, by the footer; all if that does not say.
+    pub(crate) fn body_value_count(&self, column: usize) -> u64 {
+        self.value_count(self.body_root(column)).unwrap_or(self.all_records() as u64)
+    }
+
+    /// True when each record with fields has a value in one of these columns of one path.
+    pub(crate) fn is_covered_by(&self, columns: &[usize]) -> bool {
+        let count: Option<u64> = columns.iter().map(|column| self.value_count(self.body_root(*column))).sum();
+        count.is_some() && count == self.value_count(self.skeleton_root())
+    }
+
+    /// How the strings of a column are spelled. Without the index, they may have escapes.
+    pub(crate) fn spelling(&self, column: usize) -> Spelling {
+        let stored = self.contents.spellings(self.number).ok().and_then(|spellings| spellings.get(column).copied());
+        let known = [Spelling::Literal, Spelling::Referring].into_iter().find(|known| stored == Some(*known as u8));
+        known.unwrap_or(Spelling::Escaped)
+    }
+
+    /// Reads a column of the file that must have this type.
+    pub(crate) fn read_as(&self, root: usize, expected: &DataType) -> Result<ArrayRef, PartError> {
+        let is_right = |column: &ArrayRef| is_same_type(column.data_type(), expected) && column.len() == self.records();
+        let column = Some(self.read(root, None)?).filter(is_right);
+        column.ok_or_else(|| self.malformed(&format!("column {root} is not of type {expected}")))
+    }
+
+    pub(crate) fn malformed(&self, what: &str) -> PartError {
+        PartError::malformed(&self.contents.path, what)
+    }
+
+    pub(crate) fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    fn value_count(&self, root: usize) -> Option<u64> {
+        let nulls = self.chunk_of(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
+        (self.all_records() as u64).checked_sub(nulls?)
+    }
+
+    fn chunk_of(&self, root: usize) -> Option<&ColumnChunkMetaData> {
+        self.contents.metadata.metadata().row_group(self.number).columns().get(self.contents.leaves.get(root)?.start)
+    }
+}
+
+impl StoredGroup {
+    /// Decodes these chunks as a column, if they have the forms that this program writes.
+    fn read_by_hand(
+        &self,
+        root: usize,
+        leaves: Range<usize>,
+        chunks: &[(u64, Bytes)],
+        distinct: Option<&StringArray>,
+    ) -> Result<ArrayRef, Unfamiliar> {
+        let metadata = &self.contents.metadata;
+        let data_type = metadata.schema().fields().get(root).ok_or(Unfamiliar)?.data_type();
+        let group = metadata.metadata().row_group(self.number);
+        let (records, only) = (self.all_records(), self.only.as_deref());
+        let leaves: Vec<(&[u8], &ColumnChunkMetaData)> =
+            leaves.zip(chunks).map(|(leaf, (_, chunk))| (&chunk[..], group.column(leaf))).collect();
+        match leaves.as_slice() {
+            [(chunk, column)] => FlatColumn { chunk, column, data_type, records, only }.read(distinct),
+            leaves => ListColumn { leaves, data_type, records, only }.read(),
+        }
+    }
+}
+
+/// Converts timestamps to plain integers.
+pub(crate) fn plain_times(column: &ArrayRef) -> Option<ArrayRef> {
+    let times = column.as_any().downcast_ref::<TimestampNanosecondArray>()?;
+    Some(Arc::new(Int64Array::new(times.values().clone(), times.nulls().cloned())))
+}
+
+/// Renames the entries of a list from an older part, where they have another name.
+fn named_as_today(column: ArrayRef, expected: &DataType) -> ArrayRef {
+    match (column.as_any().downcast_ref::<ListArray>(), expected) {
+        (Some(list), DataType::List(entry)) if list.data_type() != expected => {
+            let (_, ends, entries, nulls) = list.clone().into_parts();
+            match ListArray::try_new(entry.clone(), ends, entries, nulls) {
+                Ok(list) => Arc::new(list),
+                Err(_) => column,
+            }
+        }
+        _ => column,
+    }
+}
+
+/// Names and nullability inside a list do not matter; the types do.
+fn is_same_type(found: &DataType, expected: &DataType) -> bool {
+    match (found, expected) {
+        (DataType::List(found), DataType::List(expected)) => is_same_type(found.data_type(), expected.data_type()),
+        (DataType::Struct(found), DataType::Struct(expected)) => {
+            found.len() == expected.len()
+                && found
+                    .iter()
+                    .zip(expected)
+                    .all(|(found, expected)| is_same_type(found.data_type(), expected.data_type()))
+        }
+        // Strings with a dictionary.
+        (DataType::Dictionary(number, found), DataType::Utf8) => {
+            **number == DataType::Int32 && **found == DataType::Utf8
+        }
+        (found, expected) => found == expected,
+    }
+}

@@ -1,0 +1,664 @@
+//! Reads a part.
+//!
+//! Its footer and its index are read on demand and cached ([`IndexCache`]). An index is open only during a read. A file of
+//! records is open while one of its row groups is open or a merge reads it. So the number of open files depends on the
+//! number of readers, not of parts.
+
+use crate::formats::attributes::TypedKey;
+use crate::formats::layout::Layout;
+use crate::formats::part::checksums::ChunkChecksums;
+use crate::formats::part::column_characters::ColumnCharacters;
+use crate::formats::part::error::PartError;
+use crate::formats::part::group::StoredGroup;
+use crate::formats::part::group_facts::{self, GroupFacts};
+use crate::formats::part::index_cache::{Cached, IndexCache};
+use crate::formats::part::index_file::{IndexReader, Section, check, number, read_at};
+use crate::formats::part::rollup::{KeyPlace, OtherKeys, Rollup};
+use crate::formats::part::schema::{ColumnKeys, FileLayout, reading_schema};
+use crate::formats::part::stream_numbers;
+use crate::formats::part::summary::{StoredPiece, decode_pieces};
+use crate::formats::part::thrift::is_whole_struct;
+use crate::formats::part::write::PartFiles;
+use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
+use crate::formats::shred::BodyKey;
+use crate::limits::{GROUP_RECORDS_MAX, SHAPE_LIST_BYTES_MAX};
+use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
+use bytes::{Buf, Bytes};
+use model::Stream;
+use parking_lot::Mutex;
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
+use parquet::errors::ParquetError;
+use parquet::file::metadata::RowGroupMetaData;
+use parquet::file::reader::{ChunkReader, Length};
+use std::collections::HashMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock, Weak};
+use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, WordSet};
+
+/// A part on disk. It is read on demand, and its footer and index are cached.
+pub struct Part {
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
+    layout: Arc<Layout>,
+    files: PartFiles,
+    cache: Arc<IndexCache>,
+    contents: Cached<Contents>,
+    /// Damage to a section of the index that queries can do without.
+    index_damage: Arc<OnceLock<String>>,
+}
+
+/// What a part holds beside its records.
+pub(crate) struct Contents {
+    pub(crate) path: PathBuf,
+    disk: Arc<dyn Disk>,
+    pub(crate) bytes: u64,
+    pub(crate) metadata: ArrowReaderMetadata,
+    pub(crate) checksums: ChunkChecksums,
+    pub(crate) file_layout: FileLayout,
+    /// For each column of the schema its leaves.
+    pub(crate) leaves: Vec<Range<usize>>,
+    pub(crate) typed: Arc<[TypedKey]>,
+    pub(crate) body: Arc<[BodyKey]>,
+    pub(crate) streams: Arc<[Arc<Stream>]>,
+    pub(crate) groups: Vec<GroupFacts>,
+    pub(crate) index: IndexReader,
+    /// The cache may hold this value, so a strong reference would form a cycle.
+    cache: Weak<IndexCache>,
+    index_damage: Arc<OnceLock<String>>,
+    shapes: Cached<ShapeIndex>,
+    shape_list: Cached<ShapeList>,
+    forms: Cached<Option<ShapeForms>>,
+    /// By stream, then for each typed column.
+    rollups: Vec<Cached<Option<Rollup>>>,
+    other_keys: Cached<Option<OtherKeys>>,
+    summary_pieces: Cached<Vec<StoredPiece>>,
+    /// The locations of the keys that were looked up.
+    key_places: Mutex<HashMap<Box<str>, KeyPlace>>,
+    group_words: Vec<GroupWords>,
+}
+
+/// The cached word sets of a row group.
+#[derive(Default)]
+struct GroupWords {
+    messages: Cached<Option<WordSet>>,
+    values: Cached<Option<WordSet>>,
+    letters: Cached<Option<LetterTrigrams>>,
+    value_letters: Cached<Option<LetterTrigrams>>,
+    characters: Cached<Option<ColumnCharacters>>,
+    spellings: Cached<Vec<u8>>,
+}
+
+impl std::fmt::Debug for Part {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("Part").field("dir", &self.dir).field("files", &self.files).finish_non_exhaustive()
+    }
+}
+
+impl std::fmt::Debug for Contents {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("Contents")
+            .field("path", &self.path)
+            .field("groups", &self.groups.len())
+            .finish_non_exhaustive()
+    }
+}
+
+impl Part {
+    /// The part in a directory, whose files are as the manifest says.
+    pub(crate) fn open(
+        disk: Arc<dyn Disk>,
+        dir: PathBuf,
+        layout: Arc<Layout>,
+        files: PartFiles,
+        cache: Arc<IndexCache>,
+    ) -> Part {
+        Part { disk, dir, layout, files, cache, contents: Cached::default(), index_damage: Arc::default() }
+    }
+
+    /// The directory.
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// The collector that took its records in.
+    pub fn collector(&self) -> model::CollectorId {
+        self.layout.collector()
+    }
+
+    /// The row groups, oldest first. Reads the footer and the index unless they are cached.
+    pub fn groups(&self) -> Result<Vec<StoredGroup>, PartError> {
+        let contents = self.contents()?;
+        let count = contents.groups.len();
+        // They share one file handle, for callers that read them in turn.
+        let file = Arc::<OpenFile>::default();
+        let group = |number| StoredGroup::new(contents.clone(), self.layout.clone(), number, file.clone());
+        Ok((0..count).map(group).collect())
+    }
+
+    /// The names of the columns of its Parquet file, in order.
+    pub fn column_names(&self) -> Result<Vec<String>, PartError> {
+        Ok(self.contents()?.metadata.schema().fields().iter().map(|field| field.name().clone()).collect())
+    }
+
+    /// The distinct streams of its records.
+    pub fn streams(&self) -> Result<Arc<[Arc<Stream>]>, PartError> {
+        Ok(self.contents()?.streams.clone())
+    }
+
+    /// Precomputed counts of records by stream, or by the typed column of this number. `None` when the records were too
+    /// varied to count.
+    pub fn rollup(&self, typed: Option<usize>) -> Result<Arc<Option<Rollup>>, PartError> {
+        self.contents()?.rollup(&self.layout, typed)
+    }
+
+    /// Where the values of an attribute key are stored.
+    pub fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
+        self.contents()?.key_place(key)
+    }
+
+    /// Passes the keys of its records' own attributes to `each`. False when they were too many to be listed, so that
+    /// some are missing.
+    pub fn for_each_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
+        self.contents()?.typed.iter().for_each(|typed| each(&typed.key));
+        self.for_each_rest_key(each)
+    }
+
+    /// Like [`Part::for_each_key`], for the keys that some record has outside of the typed columns.
+    pub fn for_each_rest_key(&self, each: &mut dyn FnMut(&str)) -> Result<bool, PartError> {
+        let others = self.contents()?.other_keys()?;
+        others.iter().flat_map(OtherKeys::iter).for_each(each);
+        Ok(others.is_some())
+    }
+
+    /// The attributes that have columns.
+    pub(crate) fn typed_keys(&self) -> Result<Arc<[TypedKey]>, PartError> {
+        Ok(self.contents()?.typed.clone())
+    }
+
+    /// Calls `each` with the text of every shape, in the order of their numbers.
+    pub(crate) fn for_each_shape(&self, each: &mut dyn FnMut(&str)) -> Result<(), PartError> {
+        let contents = self.contents()?;
+        let shapes = contents.shapes()?;
+        contents.stored(shapes.for_each(&mut |_, shape| each(shape)))
+    }
+
+    /// What the variables of each shape have in common.
+    pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
+        self.contents()?.forms()
+    }
+
+    /// Length of the index.
+    pub(crate) fn index_bytes(&self) -> u64 {
+        self.files.index.bytes
+    }
+
+    /// Loads the whole index, and returns its size in memory. Damage is recorded, and queries do without the damaged
+    /// sections.
+    pub(crate) fn read_ahead(&self) -> Result<u64, PartError> {
+        let contents = self.contents()?;
+        let letters = 2 * contents.groups.len() * LetterTrigrams::MEMORY_BYTES;
+        let mut bytes = contents.memory_bytes() + self.files.index.bytes + letters as u64;
+        // An error in one section is recorded for maintenance; the others are still read.
+        for group in 0..contents.groups.len() {
+            drop(contents.message_words(group));
+            drop(contents.value_words(group));
+            drop(contents.letters(group));
+            drop(contents.value_letters(group));
+            drop(contents.characters(group));
+            drop(contents.spellings(group));
+        }
+        // Rollups by attribute are quick to read on demand, and would evict word sets.
+        if let Ok(rollup) = contents.rollup(&self.layout, None) {
+            bytes += rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
+        }
+        // Many shapes take megabytes when unpacked, and searches for words and phrases do without both.
+        if let Ok(Some(list)) = contents.small_shape_list() {
+            bytes += list.memory_bytes() as u64;
+            if let Ok(forms) = contents.forms() {
+                bytes += forms.as_ref().as_ref().map_or(0, |forms| forms.memory_bytes() as u64);
+            }
+        }
+        Ok(bytes)
+    }
+
+    /// Reads every byte of both files and compares every checksum.
+    pub fn verify(&self) -> Result<(), PartError> {
+        let contents = self.contents()?;
+        contents.index.verify()?;
+        let file = OpenFile::default();
+        for (number, group) in contents.metadata.metadata().row_groups().iter().enumerate() {
+            for leaf in 0..group.num_columns() {
+                contents.read_chunk(&file, number, leaf)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`Part::verify`], and also decodes each section of the index that has a version. A section of another version
+    /// has the right checksum, but is of no use.
+    pub(crate) fn verify_with_versions(&self) -> Result<(), PartError> {
+        self.verify()?;
+        let contents = self.contents()?;
+        contents.shapes()?;
+        contents.forms()?;
+        for group in 0..contents.groups.len() {
+            contents.message_words(group)?;
+            contents.value_words(group)?;
+            contents.letters(group)?;
+            contents.value_letters(group)?;
+        }
+        Ok(())
+    }
+
+    /// Damage to the index that queries can work around: they take longer and return the same results.
+    pub fn index_damage(&self) -> Option<&str> {
+        self.index_damage.get().map(String::as_str)
+    }
+
+    pub(crate) fn contents(&self) -> Result<Arc<Contents>, PartError> {
+        self.contents.get(&self.cache, || {
+            let contents = self.read_contents()?;
+            let bytes = contents.memory_bytes();
+            Ok((contents, bytes))
+        })
+    }
+
+    /// How many records each row group has, by the records' own footer.
+    pub(crate) fn record_counts(&self) -> Result<Vec<u32>, PartError> {
+        let (_, metadata) = self.read_metadata(&self.dir.join(RECORDS_FILE))?;
+        let malformed = || PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length");
+        let count = |rows: i64| u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX);
+        let counts = metadata.metadata().row_groups().iter().map(|group| count(group.num_rows()));
+        counts.collect::<Option<Vec<u32>>>().ok_or_else(malformed)
+    }
+
+    /// The length of the records file, and its footer, which is compared with the manifest.
+    fn read_metadata(&self, path: &Path) -> Result<(u64, ArrowReaderMetadata), PartError> {
+        let file = self.disk.open(path, OpenMode::Read).map_err(PartError::disk("open", path))?;
+        let facts = self.files.records;
+        let length = file.len().map_err(PartError::disk("measure", path))?;
+        if length != facts.bytes {
+            return Err(PartError::malformed(path, format!("it has {length} bytes, expected {}", facts.bytes)));
+        }
+        let (tail_at, tail) = read_footer(&*file, path, length)?;
+        check(path, "footer", tail_at, &tail, facts.tail_crc32c)?;
+        if !tail.split_last_chunk::<8>().is_some_and(|(footer, _)| is_whole_struct(footer)) {
+            return Err(PartError::malformed(path, "its footer is not a valid Parquet structure"));
+        }
+        let ranges = Ranges { file_bytes: length, ranges: vec![(tail_at, tail.into())] };
+        let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
+        let load = || ArrowReaderMetadata::load(&ranges, options);
+        let metadata = PartError::guard_parquet("read the footer of", path, load)?;
+        if !metadata.metadata().row_groups().iter().all(has_possible_places) {
+            return Err(PartError::malformed(path, "a column chunk has a negative offset or length"));
+        }
+        let schema = reading_schema(metadata.schema(), FileLayout::of(&self.layout).first_typed());
+        let options = ArrowReaderOptions::new().with_schema(Arc::new(schema));
+        let metadata = ArrowReaderMetadata::try_new(metadata.metadata().clone(), options)
+            .map_err(PartError::parquet("read the footer of", path))?;
+        Ok((length, metadata))
+    }
+
+    fn read_contents(&self) -> Result<Contents, PartError> {
+        let path = self.dir.join(RECORDS_FILE);
+        let (length, metadata) = self.read_metadata(&path)?;
+        let file_layout = FileLayout::of(&self.layout);
+        let leaves = leaves(&metadata);
+        let group_count = metadata.metadata().num_row_groups();
+        let leaf_count = metadata.parquet_schema().num_columns();
+        let entries = metadata.metadata().file_metadata().key_value_metadata();
+        let entries = entries.map(Vec::as_slice).unwrap_or_default();
+        let checksums = ChunkChecksums::read(entries, group_count, leaf_count, &path)?;
+        let keys = metadata.schema().fields().get(file_layout.first_typed()..).and_then(ColumnKeys::of);
+        let ColumnKeys { typed, body } =
+            keys.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
+        let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
+        let groups = group_facts::decode(&index.required(Section::Groups, 0)?)
+            .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is truncated"))?;
+        let are_same = groups.len() == group_count
+            && groups
+                .iter()
+                .zip(metadata.metadata().row_groups())
+                .all(|(facts, group)| i64::from(facts.records) == group.num_rows() && facts.records > 0);
+        if groups.iter().any(|facts| facts.records > GROUP_RECORDS_MAX) {
+            return Err(PartError::malformed(index.path(), "a row group has more records than a reader accepts"));
+        }
+        if !are_same {
+            return Err(PartError::malformed(index.path(), "its row groups do not match the records"));
+        }
+        let streams = stream_numbers::decode(&index.required(Section::Streams, 0)?)
+            .map_err(|what| PartError::malformed(index.path(), what))?;
+        let rollups = std::iter::repeat_with(Cached::default).take(typed.len() + 1).collect();
+        Ok(Contents {
+            path,
+            disk: self.disk.clone(),
+            bytes: length,
+            metadata,
+            checksums,
+            file_layout,
+            leaves,
+            typed: typed.into(),
+            body: body.into(),
+            streams: streams.into(),
+            group_words: groups.iter().map(|_| GroupWords::default()).collect(),
+            groups,
+            index,
+            cache: Arc::downgrade(&self.cache),
+            index_damage: self.index_damage.clone(),
+            shapes: Cached::default(),
+            shape_list: Cached::default(),
+            forms: Cached::default(),
+            rollups,
+            other_keys: Cached::default(),
+            summary_pieces: Cached::default(),
+            key_places: Mutex::default(),
+        })
+    }
+}
+
+/// False when a chunk's offset or length is negative, which the library cannot handle.
+pub(crate) fn has_possible_places(group: &RowGroupMetaData) -> bool {
+    group.columns().iter().all(|column| {
+        let start = column.dictionary_page_offset().unwrap_or_else(|| column.data_page_offset());
+        start >= 0 && column.data_page_offset() >= 0 && column.compressed_size() >= 0
+    })
+}
+
+/// The footer of a records file and its offset. Its length is stored before the last four bytes.
+fn read_footer(file: &dyn DiskFile, path: &Path, length: u64) -> Result<(u64, Vec<u8>), PartError> {
+    let end = length.checked_sub(FOOTER_END_BYTES).map(|at| read_at(file, path, at, 8)).transpose()?;
+    let footer_bytes = end.map(|end| u64::from(number(&end, 0)) + FOOTER_END_BYTES);
+    match footer_bytes.and_then(|bytes| Some((length.checked_sub(bytes)?, usize::try_from(bytes).ok()?))) {
+        Some((at, bytes)) => Ok((at, read_at(file, path, at, bytes)?)),
+        None => Err(PartError::malformed(path, "its footer is longer than the file")),
+    }
+}
+
+/// A footer's length and Parquet's magic bytes.
+const FOOTER_END_BYTES: u64 = 8;
+
+/// Most cached key locations; beyond it, all are forgotten.
+const KEY_PLACES_MAX: usize = 256;
+
+impl Contents {
+    /// The cache for further reads; one without capacity when the store is gone.
+    fn cache(&self) -> Arc<IndexCache> {
+        self.cache.upgrade().unwrap_or_else(|| Arc::new(IndexCache::new(0)))
+    }
+
+    /// The bytes of a column chunk, checked.
+    pub(crate) fn read_chunk(&self, file: &OpenFile, group: usize, leaf: usize) -> Result<(u64, Bytes), PartError> {
+        let (start, length) = self.metadata.metadata().row_group(group).column(leaf).byte_range();
+        if start.checked_add(length).is_none_or(|end| end > self.bytes) {
+            return Err(PartError::malformed(&self.path, "a column chunk extends beyond the file"));
+        }
+        let length =
+            usize::try_from(length).map_err(|_| PartError::malformed(&self.path, "a column chunk is too long"))?;
+        let bytes = read_at(file.get(self)?, &self.path, start, length)?;
+        check(&self.path, "column chunk", start, &bytes, self.checksums.of(group, leaf))?;
+        Ok((start, bytes.into()))
+    }
+
+    /// The words of a row group's messages that are in no shape; `None` when there are too many to be kept.
+    pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
+        let read = || self.read_words(Section::MessageWordSet, group);
+        self.group_words[group].messages.get(&self.cache(), read)
+    }
+
+    /// The words of a row group's attributes and ids; `None` when there are too many to be kept.
+    pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
+        let read = || self.read_words(Section::ValueWordSet, group);
+        self.group_words[group].values.get(&self.cache(), read)
+    }
+
+    fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
+        let number = u32::try_from(group).unwrap_or(u32::MAX);
+        let Some(bytes) = self.note_damage(self.index.section(section, number))? else { return Ok((None, 0)) };
+        let length = bytes.len() as u64;
+        Ok((Some(self.stored(WordSet::read(bytes))?), length))
+    }
+
+    /// The letters of a row group's variables.
+    pub(crate) fn letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
+        self.group_words[group].letters.get(&self.cache(), || self.read_letters(Section::Letters, group))
+    }
+
+    /// The letters of a row group's attributes.
+    pub(crate) fn value_letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
+        self.group_words[group].value_letters.get(&self.cache(), || self.read_letters(Section::ValueLetters, group))
+    }
+
+    fn read_letters(&self, section: Section, group: usize) -> Result<(Option<LetterTrigrams>, u64), PartError> {
+        match self.note_damage(self.index.section(section, u32::try_from(group).unwrap_or(u32::MAX)))? {
+            Some(bytes) => Ok((Some(self.stored(LetterTrigrams::read(&bytes))?), LetterTrigrams::MEMORY_BYTES as u64)),
+            None => Ok((None, 0)),
+        }
+    }
+
+    /// Which characters the strings of a row group's attributes hold. Older parts lack this.
+    pub(crate) fn characters(&self, group: usize) -> Result<Arc<Option<ColumnCharacters>>, PartError> {
+        self.group_words[group].characters.get(&self.cache(), || {
+            let bytes = self.index.section(Section::Characters, u32::try_from(group).unwrap_or(u32::MAX));
+            let Some(bytes) = self.note_damage(bytes)? else { return Ok((None, 0)) };
+            let characters = ColumnCharacters::decode(&bytes, self.typed.len());
+            let malformed = || PartError::malformed(self.index.path(), "its character sets do not match its columns");
+            Ok((Some(self.note_damage(characters.ok_or_else(malformed))?), bytes.len() as u64))
+        })
+    }
+
+    /// The number of the spelling of each column of a row group's bodies; empty where the index lacks them.
+    pub(crate) fn spellings(&self, group: usize) -> Result<Arc<Vec<u8>>, PartError> {
+        self.group_words[group].spellings.get(&self.cache(), || {
+            let bytes =
+                self.note_damage(self.index.section(Section::Spellings, u32::try_from(group).unwrap_or(u32::MAX)))?;
+            let length = bytes.as_ref().map_or(0, Vec::len) as u64;
+            Ok((bytes.unwrap_or_default(), length))
+        })
+    }
+
+    /// The distinct shapes.
+    pub(crate) fn shapes(&self) -> Result<Arc<ShapeIndex>, PartError> {
+        self.shapes.get(&self.cache(), || {
+            let bytes = self.note_damage(self.index.required(Section::Shapes, 0))?;
+            let length = bytes.len() as u64;
+            Ok((self.stored(ShapeIndex::open(bytes))?, length))
+        })
+    }
+
+    /// The texts of the distinct shapes, unpacked.
+    pub(crate) fn shape_list(&self) -> Result<Arc<ShapeList>, PartError> {
+        self.shape_list.get(&self.cache(), || {
+            let list = self.stored(self.shapes()?.unpack())?;
+            let bytes = list.memory_bytes() as u64;
+            Ok((list, bytes))
+        })
+    }
+
+    /// The unpacked shapes, if they are few enough to be cached.
+    pub(crate) fn small_shape_list(&self) -> Result<Option<Arc<ShapeList>>, PartError> {
+        (self.shapes()?.text_bytes() <= SHAPE_LIST_BYTES_MAX).then(|| self.shape_list()).transpose()
+    }
+
+    /// The list of pieces; empty for a part without summaries.
+    pub(crate) fn summary_pieces(&self) -> Result<Arc<Vec<StoredPiece>>, PartError> {
+        self.summary_pieces.get(&self.cache(), || {
+            let Some(bytes) = self.note_damage(self.index.section(Section::SummaryPieces, 0))? else {
+                return Ok((Vec::new(), 0));
+            };
+            let malformed = || PartError::malformed(self.index.path(), "its summaries do not match its row groups");
+            let pieces = self.note_damage(decode_pieces(&bytes, self.groups.len()).ok_or_else(malformed))?;
+            let bytes = size_of_val(pieces.as_slice()) as u64;
+            Ok((pieces, bytes))
+        })
+    }
+
+    /// What the variables of each shape have in common. Older parts lack this.
+    pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
+        self.forms.get(&self.cache(), || {
+            let Some(bytes) = self.note_damage(self.index.section(Section::VariableForms, 0))? else {
+                return Ok((None, 0));
+            };
+            let shapes = self.shapes()?;
+            let mut forms = self.stored(ShapeForms::read(&bytes, shapes.count()))?;
+            self.stored(shapes.for_each(&mut |number, text| forms.keep_fitting(number, text)))?;
+            let length = forms.memory_bytes() as u64;
+            Ok((Some(forms), length))
+        })
+    }
+
+    fn rollup(&self, layout: &Layout, typed: Option<usize>) -> Result<Arc<Option<Rollup>>, PartError> {
+        let number = typed.map_or(0, |typed| typed + 1);
+        let kept = self.rollups.get(number);
+        let kept = kept.ok_or_else(|| PartError::malformed(&self.path, format!("it has no typed column {number}")))?;
+        kept.get(&self.cache(), || {
+            let bytes =
+                self.note_damage(self.index.section(Section::Rollup, u32::try_from(number).unwrap_or(u32::MAX)))?;
+            let Some(bytes) = bytes else { return Ok((None, 0)) };
+            let typed = typed.and_then(|typed| self.typed.get(typed));
+            let rollup = Rollup::decode(&bytes, layout, typed, &self.streams, &self.groups);
+            let malformed =
+                || PartError::malformed(self.index.path(), "its counts of records do not match its row groups");
+            let rollup = self.note_damage(rollup.ok_or_else(malformed))?;
+            let bytes = rollup.memory_bytes();
+            Ok((Some(rollup), bytes))
+        })
+    }
+
+    /// Where the values of a key are stored. The result is cached, since each row group asks.
+    pub(crate) fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
+        if let Some(known) = self.key_places.lock().get(key) {
+            return Ok(*known);
+        }
+        let other_keys = self.other_keys()?;
+        let is_elsewhere = other_keys.as_ref().as_ref().is_none_or(|keys| keys.may_name(key));
+        let has_it = |stream: &Arc<Stream>| stream.attribute(key).is_some() || !stream.values_at(key).is_empty();
+        let mut columns =
+            self.typed.iter().enumerate().filter(|(_, typed)| *typed.key == *key).map(|(number, _)| number);
+        let place = match (columns.next(), columns.next()) {
+            _ if is_elsewhere => KeyPlace::Anywhere,
+            (None, _) => KeyPlace::Streams,
+            (Some(number), None) if !self.streams.iter().any(has_it) => KeyPlace::Column(number),
+            (Some(_), _) => KeyPlace::Anywhere,
+        };
+        let mut known = self.key_places.lock();
+        if known.len() >= KEY_PLACES_MAX {
+            known.clear();
+        }
+        known.insert(key.into(), place);
+        Ok(place)
+    }
+
+    /// The keys without a column; `None` when they were too many to be listed.
+    pub(crate) fn other_keys(&self) -> Result<Arc<Option<OtherKeys>>, PartError> {
+        self.other_keys.get(&self.cache(), || {
+            let Some(bytes) = self.note_damage(self.index.section(Section::OtherKeys, 0))? else {
+                return Ok((None, 0));
+            };
+            let malformed = || PartError::malformed(self.index.path(), "its keys without a column cannot be read");
+            let keys = self.note_damage(OtherKeys::decode(&bytes).ok_or_else(malformed))?;
+            let bytes = keys.memory_bytes();
+            Ok((Some(keys), bytes))
+        })
+    }
+
+    /// Its memory, without the cached sections of its index.
+    fn memory_bytes(&self) -> u64 {
+        let metadata = self.metadata.metadata().memory_size();
+        let groups = self.groups.len() * (size_of::<GroupFacts>() + size_of::<GroupWords>());
+        let streams = self.streams.len() * STREAM_BYTES;
+        (metadata + groups + streams + self.checksums.memory_bytes()) as u64
+    }
+
+    /// Adds the file's path to a decoding error.
+    pub(crate) fn stored<T>(&self, read: Result<T, text_index::StoredError>) -> Result<T, PartError> {
+        self.note_damage(read.map_err(|error| PartError::malformed(self.index.path(), error.to_string())))
+    }
+
+    /// Records damage to the index, for maintenance.
+    pub(crate) fn note_damage<T>(&self, read: Result<T, PartError>) -> Result<T, PartError> {
+        if let Err(error) = &read
+            && error.class() == ErrorClass::Corrupt
+        {
+            self.index_damage.get_or_init(|| error_chain(error));
+        }
+        read
+    }
+}
+
+/// A part's file of records, opened at the first read and closed when this is dropped.
+#[derive(Default)]
+pub(crate) struct OpenFile(OnceLock<Box<dyn DiskFile>>);
+
+impl std::fmt::Debug for OpenFile {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("OpenFile").field("is_open", &self.0.get().is_some()).finish()
+    }
+}
+
+impl OpenFile {
+    fn get(&self, contents: &Contents) -> Result<&dyn DiskFile, PartError> {
+        if let Some(file) = self.0.get() {
+            return Ok(&**file);
+        }
+        let path = &contents.path;
+        let file = contents.disk.open(path, OpenMode::Read).map_err(PartError::disk("open", path))?;
+        // A thread that won the race has opened the same file.
+        Ok(&**self.0.get_or_init(|| file))
+    }
+}
+
+/// For each column of the schema its leaves.
+pub(crate) fn leaves(metadata: &ArrowReaderMetadata) -> Vec<Range<usize>> {
+    let schema = metadata.parquet_schema();
+    let mut leaves: Vec<Range<usize>> = Vec::new();
+    for leaf in 0..schema.num_columns() {
+        let root = schema.get_column_root_idx(leaf);
+        match leaves.get_mut(root) {
+            Some(range) => range.end = leaf + 1,
+            None => leaves.push(leaf..leaf + 1),
+        }
+    }
+    leaves
+}
+
+/// What a stream takes in memory, roughly: a resource has some ten attributes.
+const STREAM_BYTES: usize = 2 << 10;
+
+/// Some bytes of a file, as the Parquet library reads them. It never reads others.
+pub(crate) struct Ranges {
+    pub(crate) file_bytes: u64,
+    pub(crate) ranges: Vec<(u64, Bytes)>,
+}
+
+impl Length for Ranges {
+    fn len(&self) -> u64 {
+        self.file_bytes
+    }
+}
+
+impl Ranges {
+    fn behind(&self, start: u64) -> parquet::errors::Result<Bytes> {
+        let found = self.ranges.iter().find_map(|(first, bytes)| {
+            let skipped = usize::try_from(start.checked_sub(*first)?).ok()?;
+            (skipped < bytes.len()).then(|| bytes.slice(skipped..))
+        });
+        found.ok_or_else(|| ParquetError::General(format!("byte {start} is outside of what was read")))
+    }
+}
+
+impl ChunkReader for Ranges {
+    type T = bytes::buf::Reader<Bytes>;
+
+    fn get_read(&self, start: u64) -> parquet::errors::Result<Self::T> {
+        Ok(self.behind(start)?.reader())
+    }
+
+    fn get_bytes(&self, start: u64, length: usize) -> parquet::errors::Result<Bytes> {
+        let bytes = self.behind(start)?;
+        match length <= bytes.len() {
+            true => Ok(bytes.slice(..length)),
+            false => Err(ParquetError::EOF(format!("{length} bytes at {start} are more than were read"))),
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! What the index keeps of a row group's texts: shapes of messages, words that are in no shape, words of attributes.
+
+use crate::formats::attributes::{Strings, downcast};
+use crate::formats::batch::Batch;
+use crate::formats::layout::{Layout, Storage};
+use crate::formats::part::write::RowAt;
+use crate::formats::text_numbers::TextNumbers;
+use arrow_array::{Array, FixedSizeBinaryArray, StringArray, UInt8Array};
+use model::{Value, ValueKind};
+use std::sync::Arc;
+use text_index::limits::{MESSAGE_WORD_ODDS, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX};
+use text_index::{
+    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, WordCollector, WordSet,
+    key_of_plain_word,
+};
+
+/// No shape: the message is not a string, or the table refused its shape.
+pub(crate) const UNSHAPED: u32 = u32::MAX;
+
+/// The texts of a row group as the index sees them.
+#[derive(Debug)]
+pub(crate) struct GroupWords {
+    /// For each record the number that the table gave to its shape, or [`UNSHAPED`].
+    pub(crate) shapes: Vec<u32>,
+    /// Words of variables, and all words of messages without a shape.
+    pub(crate) message_words: PackedWords,
+    /// Words of strings among the attributes, and ids.
+    pub(crate) value_words: PackedWords,
+    /// Letters of the variables.
+    pub(crate) letters: LetterTrigrams,
+    /// Letters of strings among the attributes.
+    pub(crate) value_letters: LetterTrigrams,
+    /// Some message is not a string, and must be checked whatever the word sets say.
+    pub(crate) has_other_messages: bool,
+    /// Some message that is a string has no shape: the letters say nothing about it.
+    pub(crate) has_unshaped: bool,
+}
+
+/// A set of words as the index stores it. A seal holds the sets of all its row groups, and their keys would take several times
+/// the memory.
+#[derive(Debug, Default)]
+pub(crate) struct PackedWords {
+    /// The number of distinct words.
+    pub(crate) count: usize,
+    /// `None` when the set is too large to store. Such a row group may hold any word.
+    pub(crate) bytes: Option<Vec<u8>>,
+}
+
+/// Which shapes have a variable that may hold letters besides its known prefix and suffix: mostly ids. Their messages
+/// come last in a row group, so that a search for a piece of an id reads only their pages.
+#[derive(Debug)]
+pub(crate) struct Lettered(Vec<bool>);
+
+impl Lettered {
+    pub(crate) fn of(forms: &ShapeForms) -> Lettered {
+        let letters = CharacterSet::of(b"abcdefghijklmnopqrstuvwxyz");
+        let is_lettered = |shape| {
+            let forms = forms.of(shape);
+            // A single value does not show which of its characters are fixed.
+            let open = |form: &VariableForm| match form.between().is_empty() {
+                true => form.characters(),
+                false => form.between(),
+            };
+            forms.is_none_or(|forms| forms.iter().any(|form| open(form).meets(letters)))
+        };
+        Lettered((0..forms.count()).map(is_lettered).collect())
+    }
+
+    /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
+    /// preserved, unless the layout groups its records by shape.
+    pub(crate) fn behind_others(&self, layout: &Layout, rows: Vec<RowAt>, words: &mut GroupWords) -> Vec<RowAt> {
+        if words.shapes.is_empty() {
+            return rows;
+        }
+        let is_lettered = |shape: u32| self.0.get(shape as usize).copied().unwrap_or(true);
+        let of_class = |class: bool| {
+            let pairs = rows.iter().zip(&words.shapes);
+            pairs.filter(move |(_, shape)| is_lettered(**shape) == class).map(|(row, shape)| (*row, *shape))
+        };
+        let mut pairs: Vec<(RowAt, u32)> = of_class(false).chain(of_class(true)).collect();
+        if layout.is_grouped_by_shape() {
+            pairs.sort_by_key(|(_, shape)| (is_lettered(*shape), *shape));
+        }
+        let (rows, shapes) = pairs.into_iter().unzip();
+        words.shapes = shapes;
+        rows
+    }
+}
+
+/// Reads texts for the index, and reuses its buffers.
+#[derive(Debug)]
+pub(crate) struct WordReader {
+    splitter: Splitter,
+    digits: Vec<u8>,
+    collector: WordCollector,
+}
+
+impl WordReader {
+    pub(crate) fn new() -> WordReader {
+        WordReader { splitter: Splitter::new(), digits: Vec::new(), collector: WordCollector::new() }
+    }
+
+    pub(crate) fn read(
+        &mut self,
+        layout: &Layout,
+        batches: &[Arc<Batch>],
+        rows: &[RowAt],
+        table: &mut ShapeTable,
+    ) -> GroupWords {
+        let mut words = GroupWords {
+            shapes: Vec::new(),
+            message_words: PackedWords::default(),
+            value_words: PackedWords::default(),
+            letters: LetterTrigrams::new(),
+            value_letters: LetterTrigrams::new(),
+            has_other_messages: false,
+            has_unshaped: false,
+        };
+        self.messages(layout, batches, rows, table, &mut words);
+        words.message_words = self.take_words(MESSAGE_WORD_ODDS);
+        words.letters = self.collector.take_letters();
+        self.values(layout, batches, rows);
+        words.value_letters = self.collector.take_letters();
+        words.value_words = self.take_words(VALUE_WORD_ODDS);
+        words
+    }
+
+    /// Packs the keys that were collected.
+    fn take_words(&mut self, odds: u16) -> PackedWords {
+        let keys = self.collector.take_keys();
+        PackedWords { count: keys.len(), bytes: WordSet::pack(keys, odds, WORD_SET_BYTES_MAX) }
+    }
+
+    fn messages(
+        &mut self,
+        layout: &Layout,
+        batches: &[Arc<Batch>],
+        rows: &[RowAt],
+        table: &mut ShapeTable,
+        words: &mut GroupWords,
+    ) {
+        let Some(message) = layout.message() else { return };
+        let columns: Vec<(&StringArray, Option<&[u8]>)> = batches
+            .iter()
+            .map(|batch| {
+                let kinds = message.kind.map(|kind| &**downcast::<UInt8Array>(batch.own_column(kind)).values());
+                (downcast::<StringArray>(batch.own_column(message.text)), kinds)
+            })
+            .collect();
+        words.shapes.reserve_exact(rows.len());
+        for at in rows {
+            let (texts, kinds) = columns[at.batch()];
+            let text = texts.value(at.row());
+            if kinds.is_some_and(|kinds| kinds[at.row()] != ValueKind::Str as u8) {
+                words.has_other_messages = true;
+                words.shapes.push(UNSHAPED);
+                continue;
+            }
+            let split = self.splitter.split(text);
+            let number = split.and_then(|split| table.take(split));
+            match (split, number) {
+                (Some(split), Some(_)) => self.collector.add_variables(split),
+                _ => {
+                    words.has_unshaped = true;
+                    self.collector.add_words(text);
+                }
+            }
+            words.shapes.push(number.unwrap_or(UNSHAPED));
+        }
+    }
+
+    /// Words of all strings that a term is looked for in besides the message, and the digits of ids.
+    fn values(&mut self, layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) {
+        let mut take = |text: &str| self.collector.add_text(text);
+        let mut seen = TextNumbers::default();
+        for (batch, rows) in batches.iter().zip(by_batch(batches.len(), rows)).filter(|(_, rows)| !rows.is_empty()) {
+            // Column by column, since the values of a column are contiguous.
+            for column in batch.string_attribute_columns() {
+                if let Strings::Distinct { numbers, values } = column {
+                    let mut is_used = vec![false; values.len()];
+                    for row in rows.iter().filter(|row| column.is_valid(**row)) {
+                        is_used[numbers.values()[*row].cast_unsigned() as usize] = true;
+                    }
+                    let used = (0..values.len()).filter(|number| is_used[*number]).map(|number| values.value(number));
+                    used.filter(|text| seen.number(text.as_bytes()).1).for_each(&mut take);
+                    continue;
+                }
+                let (mut looked_at, mut new) = (0, 0);
+                for row in rows.iter().filter(|row| column.is_valid(**row)) {
+                    let text = column.value(*row);
+                    // When nearly all differ, detecting repeats costs more than reading them again.
+                    let are_varied = looked_at >= VARIED_AFTER && new * 8 >= looked_at * 7;
+                    let is_new = are_varied || seen.number(text.as_bytes()).1;
+                    if !are_varied {
+                        looked_at += 1;
+                        new += usize::from(is_new);
+                    }
+                    if is_new {
+                        take(text);
+                    }
+                }
+            }
+            let rest = batch.rest();
+            for entry in rows.iter().flat_map(|row| rest.entries(*row)) {
+                match rest.kind(entry) {
+                    ValueKind::Str => take(rest.text(entry)),
+                    ValueKind::Array | ValueKind::Map => strings_of(&rest.value(entry), &mut take),
+                    ValueKind::Empty | ValueKind::Bool | ValueKind::Int | ValueKind::Double | ValueKind::Bytes => {}
+                }
+            }
+        }
+        for (index, (_, storage)) in layout.own().enumerate() {
+            if storage != Storage::Id {
+                continue;
+            }
+            let columns: Vec<&FixedSizeBinaryArray> =
+                batches.iter().map(|batch| downcast(batch.own_column(index))).collect();
+            let mut before: &[u8] = &[];
+            for at in rows {
+                let id = columns[at.batch()].value(at.row());
+                // Records of one trace often follow each other.
+                if id != std::mem::replace(&mut before, id) && id.iter().any(|byte| *byte != 0) {
+                    self.digits.resize(id.len() * 2, 0);
+                    for (digits, byte) in self.digits.as_chunks_mut::<2>().0.iter_mut().zip(id) {
+                        *digits = [HEX[usize::from(byte >> 4)], HEX[usize::from(byte & 15)]];
+                    }
+                    self.collector.add_key(key_of_plain_word(&self.digits));
+                }
+            }
+        }
+    }
+}
+
+/// The rows of each batch, as they come.
+fn by_batch(batches: usize, rows: &[RowAt]) -> Vec<Vec<usize>> {
+    let mut all = vec![Vec::new(); batches];
+    rows.iter().for_each(|at| all[at.batch()].push(at.row()));
+    all
+}
+
+/// This many strings of a column are always checked for repeats.
+const VARIED_AFTER: usize = 128;
+
+const HEX: &[u8; 16] = b"0123456789abcdef";
+
+/// Calls `each` with every string in a value.
+fn strings_of(value: &Value, each: &mut dyn FnMut(&str)) {
+    match value {
+        Value::Str(text) => each(text),
+        Value::Array(values) => values.iter().for_each(|value| strings_of(value, each)),
+        Value::Map(entries) => entries.iter().for_each(|(_, value)| strings_of(value, each)),
+        Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
+    }
+}

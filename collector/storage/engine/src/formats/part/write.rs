@@ -1,0 +1,496 @@
+//! Writes a part from batches: which records go into which row group, in which order, and what the index keeps of them.
+
+use crate::formats::attributes::TypedKey;
+use crate::formats::batch::{Batch, KeyCounts, frequent};
+use crate::formats::layout::Layout;
+use crate::formats::overhang::Overhang;
+use crate::formats::part::column_characters::ColumnCharacters;
+use crate::formats::part::error::PartError;
+use crate::formats::part::gather::{Gatherer, Group};
+use crate::formats::part::group_facts::{self, GroupFacts};
+use crate::formats::part::index_file::{IndexWriter, Section};
+use crate::formats::part::records_file::{Column, FileFacts, RecordsWriter};
+use crate::formats::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
+use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
+use crate::formats::part::splice::Spliced;
+use crate::formats::part::stream_numbers::StreamNumbers;
+use crate::formats::part::summary::SummaryWriter;
+use crate::formats::part::words::{GroupWords, Lettered, UNSHAPED, WordReader};
+use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
+use crate::formats::shred::{BodyKey, BodyKeyCounts, Referenced, Shredded, count_keys, shred};
+use crate::limits::{
+    ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,
+    KEPT_BYTES, KEPT_SHARE_OF_BUDGET, LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES,
+    SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
+};
+use arrow_array::cast::AsArray;
+use arrow_array::types::TimestampNanosecondType;
+use basics::Disk;
+use model::TimeRange;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+use text_index::limits::{MERGED_SHAPES, SEALED_SHAPES, ShapeLimits};
+use text_index::{ShapeForms, ShapeIndex, ShapeTable};
+
+/// How a part is written.
+#[derive(Debug, Clone, Copy)]
+pub struct PartSettings {
+    /// Level of zstd.
+    pub zstd_level: i32,
+    /// Most shapes.
+    pub shapes: ShapeLimits,
+    /// Most records of a row group.
+    pub group_records: usize,
+    /// A row group is ended at this many bytes of text.
+    pub group_text_bytes: u64,
+    /// The size of the cache for footers and indexes.
+    pub kept_bytes: u64,
+    /// Most memory of the summarizer of one piece.
+    pub summary_bytes: u64,
+    /// Whether a merge copies row groups without repacking where it can.
+    pub splices: bool,
+}
+
+impl PartSettings {
+    /// For parts that are sealed from the head. Neighbouring records are so alike that a higher level gains nothing
+    /// until it takes several times as long (`docs/decisions/0006`).
+    pub const SEALED: PartSettings = PartSettings {
+        zstd_level: 1,
+        shapes: SEALED_SHAPES,
+        group_records: GROUP_RECORDS,
+        group_text_bytes: GROUP_TEXT_BYTES,
+        kept_bytes: KEPT_BYTES,
+        summary_bytes: SUMMARY_BYTES,
+        splices: true,
+    };
+
+    /// For parts that others are merged into.
+    pub const MERGED: PartSettings = PartSettings { shapes: MERGED_SHAPES, ..PartSettings::SEALED };
+
+    /// Lowers the sizes that determine memory to fractions of a memory budget.
+    #[must_use]
+    pub fn fit_into(self, budget_bytes: u64) -> PartSettings {
+        let shape_bytes = usize::try_from(budget_bytes / SHAPES_SHARE_OF_BUDGET).unwrap_or(usize::MAX);
+        PartSettings {
+            shapes: ShapeLimits { text_bytes_max: self.shapes.text_bytes_max.min(shape_bytes), ..self.shapes },
+            group_text_bytes: self.group_text_bytes.min(budget_bytes / GROUP_SHARE_OF_BUDGET),
+            kept_bytes: self.kept_bytes.min(budget_bytes / KEPT_SHARE_OF_BUDGET),
+            summary_bytes: self.summary_bytes.min(budget_bytes / SUMMARY_SHARE_OF_BUDGET),
+            ..self
+        }
+    }
+
+    /// The settings for a part with this many columns for the fields of bodies. A reader holds their text several
+    /// times, and a slot for each record in each column. Row groups shrink no more than that requires, because a writer
+    /// holds the metadata of every column of every row group.
+    pub(crate) fn with_body_columns(self, count: usize) -> PartSettings {
+        let slot_bytes_max = self.group_text_bytes.saturating_mul(BODY_SLOT_BYTES_PER_TEXT_BYTE);
+        let Some(records_max) = slot_bytes_max.checked_div((count * size_of::<u64>()) as u64) else { return self };
+        PartSettings {
+            group_records: self.group_records.min(usize::try_from(records_max).unwrap_or(usize::MAX)).max(1),
+            group_text_bytes: self.group_text_bytes.min(GROUP_TEXT_BYTES / SHREDDED_TEXT_COPIES),
+            ..self
+        }
+    }
+
+    /// The settings for merging parts that were sealed with these. A merged part may have twice the text of shapes.
+    pub(crate) fn for_merges(self) -> PartSettings {
+        let text_bytes_max = MERGED_SHAPES.text_bytes_max.min(self.shapes.text_bytes_max.saturating_mul(2));
+        PartSettings { shapes: ShapeLimits { text_bytes_max, ..MERGED_SHAPES }, ..self }
+    }
+}
+
+/// The manifest's facts about a part's files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PartFiles {
+    /// The file with the records.
+    pub records: FileFacts,
+    /// The file with the index.
+    pub index: FileFacts,
+}
+
+/// A part that is synced to the disk but not committed yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct WrittenPart {
+    /// How many records.
+    pub records: u64,
+    /// Bytes of their texts, unpacked.
+    pub text_bytes: u64,
+    /// Their times.
+    pub times: TimeRange,
+    /// How long they last beyond these.
+    pub overhang: Overhang,
+    /// Their sequences.
+    pub sequences: Range<u64>,
+    /// How many row groups.
+    pub groups: u32,
+    /// The files.
+    pub files: PartFiles,
+}
+
+/// Where a record is among batches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RowAt {
+    batch: u32,
+    row: u32,
+}
+
+impl RowAt {
+    pub(crate) fn new(batch: usize, row: usize) -> RowAt {
+        let narrow = |number| u32::try_from(number).expect("a part is made of fewer than 2^32 batches and records");
+        RowAt { batch: narrow(batch), row: narrow(row) }
+    }
+
+    pub(crate) fn batch(self) -> usize {
+        self.batch as usize
+    }
+
+    pub(crate) fn row(self) -> usize {
+        self.row as usize
+    }
+}
+
+/// Writes the records of the batches that are in `range` into a new directory `dir` and syncs them. Does not sync the
+/// parent directory. `None`, and no directory, when there are none.
+///
+/// All batches are held in memory meanwhile.
+pub fn write_part(
+    disk: &dyn Disk,
+    dir: &Path,
+    layout: &Layout,
+    batches: &[Arc<Batch>],
+    range: TimeRange,
+    settings: &PartSettings,
+) -> Result<Option<WrittenPart>, PartError> {
+    let rows = rows_in_order(batches, range);
+    if rows.is_empty() {
+        return Ok(None);
+    }
+    let typed = layout.spellings().keep(typed_keys(batches, range), ATTRIBUTE_COLUMNS_MAX);
+    let keys = ColumnKeys { typed, body: body_keys(layout, batches, &rows) };
+    let settings = &settings.with_body_columns(keys.body.len());
+    let mut streams = StreamNumbers::default();
+    let mut table = ShapeTable::new(settings.shapes);
+    let mut reader = WordReader::new();
+    let groups: Vec<(Vec<RowAt>, GroupWords)> = cut(batches, &rows, settings)
+        .into_iter()
+        .map(|cut| {
+            let rows = streams.in_stream_order(batches, &rows[cut]);
+            let words = reader.read(layout, batches, &rows, &mut table);
+            (rows, words)
+        })
+        .collect();
+    drop((rows, reader));
+    let lettered = Lettered::of(table.forms());
+    let sorted = table.sorted();
+    disk.create_dir_all(dir).map_err(PartError::disk("create", dir))?;
+    let mut writer = PartWriter::create(disk, dir, layout, keys, &sorted.texts, settings)?;
+    let mut gatherer = Gatherer::new(layout);
+    for (rows, mut words) in groups {
+        let rows = lettered.behind_others(layout, rows, &mut words);
+        for shape in words.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
+            *shape = sorted.final_number[*shape as usize];
+        }
+        let group = gatherer.gather(batches, &writer.typed, &rows, &mut streams, words.shapes.clone());
+        writer.add(&group, &words, &streams)?;
+    }
+    drop(gatherer);
+    let written = writer.finish(&streams, &sorted.forms, settings)?;
+    disk.sync_dir(dir).map_err(PartError::disk("sync", dir))?;
+    Ok(Some(written))
+}
+
+/// The keys that are frequent among the records of the range, the most frequent first.
+fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
+    let is_within = |batch: &Arc<Batch>| batch.time_range().intersect(range) == batch.time_range();
+    if batches.iter().all(is_within) {
+        return frequent(batches, PART_RECORDS_PER_VALUE_MAX);
+    }
+    // Keys that only other records of the same request have get no column.
+    let mut counts = KeyCounts::default();
+    for batch in batches {
+        let times = batch.times();
+        counts.add_some(batch, &|row| range.start.0 <= times[row] && times[row] < range.end.0);
+    }
+    counts.frequent(PART_RECORDS_PER_VALUE_MAX)
+}
+
+/// The fields that are frequent in a sample of these records' bodies.
+fn body_keys(layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<BodyKey> {
+    let mut counts = BodyKeyCounts::default();
+    for (number, run) in rows.chunks(rows.len().div_ceil(SAMPLED_LINES)).enumerate() {
+        // A fixed step would miss the kinds of lines that take turns with the same period.
+        let [low, high, ..] = xxhash_rust::xxh3::xxh3_64(&number.to_le_bytes()).to_le_bytes();
+        let at = run[usize::from(u16::from_le_bytes([low, high])) % run.len()];
+        let Some(bodies) = layout.bodies(|column| batches[at.batch()].own_column(column)) else { break };
+        count_keys(bodies, at.row(), &mut counts);
+    }
+    counts.frequent(LINES_PER_VALUE_MAX)
+}
+
+/// All records of the range, in the order of (time, sequence).
+fn rows_in_order(batches: &[Arc<Batch>], range: TimeRange) -> Vec<RowAt> {
+    let mut rows = Vec::with_capacity(batches.iter().map(|batch| batch.len()).sum());
+    let mut by_start: Vec<(usize, &Arc<Batch>)> = batches.iter().enumerate().collect();
+    by_start.sort_by_key(|(_, batch)| batch.time_range().start);
+    let (mut overlapping, mut end) = (Vec::with_capacity(rows.capacity()), i64::MIN);
+    for (place, (number, batch)) in by_start.iter().enumerate() {
+        for (row, (time, sequence)) in batch.times().iter().zip(batch.sequences()).enumerate() {
+            if range.start.0 <= *time && *time < range.end.0 {
+                overlapping.push((*time, *sequence, RowAt::new(*number, row)));
+            }
+        }
+        end = end.max(batch.time_range().end.0);
+        if by_start.get(place + 1).is_none_or(|(_, next)| next.time_range().start.0 >= end) {
+            // The stable sort merges the batches, which are sorted already.
+            overlapping.sort_by_key(|(time, sequence, _)| (*time, *sequence));
+            rows.extend(overlapping.drain(..).map(|(_, _, at)| at));
+        }
+    }
+    rows
+}
+
+/// Cuts records into row groups.
+fn cut(batches: &[Arc<Batch>], rows: &[RowAt], settings: &PartSettings) -> Vec<Range<usize>> {
+    let costs = costs(batches);
+    let mut cuts = Vec::new();
+    let mut start = 0;
+    while start < rows.len() {
+        let rest = &rows[start..];
+        let (NextGroup::Full(count) | NextGroup::Last(count)) = next_group(&costs, rest.iter().copied(), settings);
+        cuts.push(start..start + count);
+        start += count;
+    }
+    cuts
+}
+
+/// The average bytes of text of a record, for each batch. An average is enough: a row group's texts only need to fit
+/// into memory many times over.
+pub(crate) fn costs(batches: &[Arc<Batch>]) -> Vec<u64> {
+    batches.iter().map(|batch| batch.text_bytes() / batch.len().max(1) as u64).collect()
+}
+
+/// How many of these consecutive records make a full row group; `None` when they are too few.
+fn full_group(costs: &[u64], rows: impl Iterator<Item = RowAt>, settings: &PartSettings) -> Option<usize> {
+    let mut bytes = 0;
+    for (count, at) in (1..).zip(rows) {
+        bytes += costs[at.batch()];
+        if count >= settings.group_records || bytes >= settings.group_text_bytes {
+            return Some(count);
+        }
+    }
+    None
+}
+
+/// The next row group of consecutive records, and its length.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NextGroup {
+    /// It is full, and enough is left for another one.
+    Full(usize),
+    /// This row group, or one more of its size, takes all remaining records. So the last one is never small unless it
+    /// is the only one: every merge would repack a small one.
+    Last(usize),
+}
+
+/// Cuts the next row group from these records, which are the last ones.
+pub(crate) fn next_group(
+    costs: &[u64],
+    rows: impl ExactSizeIterator<Item = RowAt> + Clone,
+    settings: &PartSettings,
+) -> NextGroup {
+    let all = rows.len();
+    let full = full_group(costs, rows.clone(), settings).unwrap_or(all);
+    if full == all {
+        return NextGroup::Last(all);
+    }
+    // Where texts differ much in length, half of the records may have far more than half of the bytes.
+    let half = all.div_ceil(2);
+    let fits = || full_group(costs, rows.clone().skip(half), settings).is_none_or(|count| half + count == all);
+    match (all - full) * LARGE_SHARE < full && fits() {
+        true => NextGroup::Last(half),
+        false => NextGroup::Full(full),
+    }
+}
+
+/// A row group of at least this fraction of a full one is large.
+pub(crate) const LARGE_SHARE: usize = 2;
+
+/// The columns of a file that hold times and numbers of streams.
+const TIME: usize = 0;
+const STREAM: usize = 2;
+
+/// A part that is being written, row group by row group.
+pub(crate) struct PartWriter<'a> {
+    layout: &'a Layout,
+    /// The texts of its shapes, by number.
+    shapes: &'a [&'a str],
+    pub(crate) typed: Vec<TypedKey>,
+    pub(crate) body: Vec<BodyKey>,
+    records: RecordsWriter,
+    index: IndexWriter,
+    groups: Vec<GroupFacts>,
+    rollups: RollupCounter,
+    summaries: Option<SummaryWriter>,
+    /// The counted columns of the layout, by their position in the file.
+    counted: Vec<usize>,
+    /// The first column of an attribute.
+    first_typed: usize,
+}
+
+impl<'a> PartWriter<'a> {
+    /// Begins both files.
+    pub(crate) fn create(
+        disk: &dyn Disk,
+        dir: &Path,
+        layout: &'a Layout,
+        keys: ColumnKeys,
+        shapes: &'a [&'a str],
+        settings: &PartSettings,
+    ) -> Result<PartWriter<'a>, PartError> {
+        let schema = Arc::new(arrow_schema(layout, &keys));
+        let properties = properties(layout, &keys, settings.zstd_level);
+        let ColumnKeys { typed, body } = keys;
+        let file_layout = FileLayout::of(layout);
+        let first_typed = file_layout.first_typed();
+        // Nearly every query reads the times, and their differences are the fastest to unpack.
+        let adaptive = TIME + 1..schema.fields().len();
+        Ok(PartWriter {
+            layout,
+            shapes,
+            records: RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, adaptive)?,
+            index: IndexWriter::create(disk, &dir.join(INDEX_FILE))?,
+            groups: Vec::new(),
+            rollups: RollupCounter::new(typed.len()),
+            summaries: layout.summaries().map(|summaries| SummaryWriter::new(summaries, settings)),
+            counted: layout.counted().map(|number| file_layout.own(number)).collect(),
+            typed,
+            body,
+            first_typed,
+        })
+    }
+
+    /// Adds a row group. `streams` has the numbers of its streams.
+    pub(crate) fn add(&mut self, group: &Group, words: &GroupWords, streams: &StreamNumbers) -> Result<(), PartError> {
+        let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
+        self.write_records(group, number)?;
+        let sets = [(Section::MessageWordSet, &words.message_words), (Section::ValueWordSet, &words.value_words)];
+        for (section, set) in sets {
+            if let Some(bytes) = &set.bytes {
+                self.index.add(section, number, bytes)?;
+            }
+        }
+        for (section, letters) in [(Section::Letters, &words.letters), (Section::ValueLetters, &words.value_letters)] {
+            self.index.add(section, number, &letters.encode())?;
+        }
+        let (own, typed) = group.columns.split_at(self.first_typed);
+        if let Some(rest) = own.last() {
+            self.index.add(Section::Characters, number, &ColumnCharacters::of(rest, typed).encode())?;
+            let counted = CountedColumns {
+                time: own[TIME].clone(),
+                stream: own[STREAM].clone(),
+                own: self.counted.iter().map(|place| own[*place].clone()).collect(),
+                typed: typed.iter().cloned().map(Some).collect(),
+                rest: rest.clone(),
+            };
+            self.rollups.add(&counted, streams);
+        }
+        if let Some(summaries) = &mut self.summaries {
+            summaries.add(
+                &Batch::written(self.layout, group, &self.typed, streams.streams()),
+                self.shapes,
+                &mut self.index,
+            )?;
+        }
+        self.groups.push(GroupFacts {
+            has_other_messages: words.has_other_messages,
+            has_unshaped: words.has_unshaped,
+            message_keys: u32::try_from(words.message_words.count).unwrap_or(u32::MAX),
+            value_keys: u32::try_from(words.value_words.count).unwrap_or(u32::MAX),
+            ..group.facts
+        });
+        Ok(())
+    }
+
+    /// Writes the columns of a row group, with its lines shredded if some of their fields have columns.
+    fn write_records(&mut self, group: &Group, number: u32) -> Result<(), PartError> {
+        let (layout, file) = (self.layout, FileLayout::of(self.layout));
+        let own = |column: usize| &*group.columns[file.own(column)];
+        let Some((bodies, message)) = layout.bodies(own).zip(layout.message()).filter(|_| !self.body.is_empty()) else {
+            return self.records.write_group(&group.columns);
+        };
+        let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
+        let ids = |width| layout.ids(width, own);
+        let Shredded { kept, skeletons, columns, spellings } = shred(bodies, &self.body, Referenced::new(&times, &ids));
+        let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
+        all[file.own(message.text)] = Column::New(kept);
+        all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
+        self.records.write_columns(&all)?;
+        self.index.add(Section::Spellings, number, &spellings)
+    }
+
+    /// True for a typed column whose values are counted.
+    pub(crate) fn counts(&self, typed: usize) -> bool {
+        self.rollups.counts(typed)
+    }
+
+    /// Adds a row group from another part without repacking it. `batch` is that row group; it gets the stream and shape
+    /// numbers of this part, and the caller must check it for damage afterwards.
+    pub(crate) fn add_spliced(
+        &mut self,
+        group: &Spliced,
+        batch: &mut Batch,
+        streams: &StreamNumbers,
+    ) -> Result<(), PartError> {
+        if let Some(summaries) = &mut self.summaries {
+            batch.renumber(streams.streams(), group.counted.stream.clone(), group.shapes.as_ref());
+            summaries.add(batch, self.shapes, &mut self.index)?;
+        }
+        self.rollups.add(&group.counted, streams);
+        self.records.write_columns(&group.columns)?;
+        let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
+        for (section, bytes) in &group.words {
+            self.index.add(*section, number, bytes)?;
+        }
+        self.groups.push(group.facts);
+        Ok(())
+    }
+
+    /// Ends both files. `forms` are those of the shapes' variables.
+    pub(crate) fn finish(
+        mut self,
+        streams: &StreamNumbers,
+        forms: &ShapeForms,
+        settings: &PartSettings,
+    ) -> Result<WrittenPart, PartError> {
+        let (records, shapes) = (self.records.finish()?, self.shapes);
+        if let Some(summaries) = self.summaries {
+            summaries.finish(&mut self.index)?;
+        }
+        self.index.add(Section::Groups, 0, &group_facts::encode(&self.groups))?;
+        self.index.add(Section::Streams, 0, &streams.encode(settings.zstd_level))?;
+        self.index.add(Section::Shapes, 0, &ShapeIndex::encode(shapes, settings.zstd_level))?;
+        if !shapes.is_empty() {
+            let count = u32::try_from(shapes.len()).expect("a part has fewer shapes than records");
+            self.index.add(Section::VariableForms, 0, &forms.encode(count, settings.zstd_level))?;
+        }
+        let StoredCounts { rollups, keys } = self.rollups.finish(settings.zstd_level);
+        for (number, bytes) in &rollups {
+            self.index.add(Section::Rollup, *number, bytes)?;
+        }
+        if let Some(keys) = keys {
+            self.index.add(Section::OtherKeys, 0, &keys)?;
+        }
+        let index = self.index.finish()?;
+        let (times, sequences) = group_facts::ranges(&self.groups).expect("a part has a row group");
+        Ok(WrittenPart {
+            records: self.groups.iter().map(|group| u64::from(group.records)).sum(),
+            text_bytes: self.groups.iter().map(|group| group.text_bytes).sum(),
+            times,
+            overhang: group_facts::overhang(&self.groups),
+            sequences,
+            groups: u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups"),
+            files: PartFiles { records, index },
+        })
+    }
+}

@@ -1,0 +1,329 @@
+//! Reads the samples of rows, page by page.
+
+use crate::formats::part::PartError;
+use crate::formats::part::chunk_pages::{ChunkPages, Packing, PageKind};
+use crate::formats::part::index_cache::IndexCache;
+use crate::formats::part::index_file::{check, read_at};
+use crate::formats::part::packed_numbers::read_deltas;
+use crate::formats::series::histograms::read_row;
+use crate::formats::series::index::{GroupRows, RowFacts, ValueForm};
+use crate::formats::series::lists::{BASIC_LISTS, LISTS, List, RowKind};
+use crate::formats::series::pages::ListForm;
+use crate::formats::series::part::Contents;
+use crate::formats::series::write::ROW_SAMPLES_MAX;
+use crate::formats::series::{PartDeletes, unscaled};
+use crate::limits::PAGE_BYTES_MAX;
+use basics::DiskFile;
+use model::{Bucket, Exemplar, LabelSet, Samples};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Reads rows of one part. It is fastest in row order, because the last unpacked page is cached.
+pub struct RowReader {
+    contents: Arc<Contents>,
+    file: Box<dyn DiskFile>,
+    cache: Arc<IndexCache>,
+    group: Option<(u32, Arc<GroupRows>)>,
+    pages: Box<[OpenPage; LISTS]>,
+    deletes: PartDeletes,
+}
+
+/// A page that is unpacked.
+#[derive(Default)]
+struct OpenPage {
+    /// Its rows; none when nothing is unpacked.
+    rows: Range<usize>,
+    /// For a page of texts, the end of each in `texts`.
+    numbers: Vec<u64>,
+    texts: String,
+    /// As stored in the file.
+    packed: Vec<u8>,
+    /// The row that was read last, and where its numbers are.
+    at: (usize, Range<usize>),
+}
+
+/// The memory of an exemplar without its labels, and of one name or value of a label.
+const EXEMPLAR_BYTES: usize = 64;
+
+impl RowReader {
+    pub(crate) fn new(
+        contents: Arc<Contents>,
+        file: Box<dyn DiskFile>,
+        cache: Arc<IndexCache>,
+        deletes: PartDeletes,
+    ) -> RowReader {
+        RowReader { contents, file, cache, group: None, pages: Box::default(), deletes }
+    }
+
+    pub(crate) fn contents(&self) -> &Arc<Contents> {
+        &self.contents
+    }
+
+    pub(crate) fn group_rows(&self, group: usize) -> Result<Arc<GroupRows>, PartError> {
+        self.contents.rows(group, &self.cache)
+    }
+
+    /// About the most memory that reading a row of histograms or exemplars takes; 0 for a row of floats.
+    pub fn row_bytes(&mut self, (group, row): (u32, u32)) -> Result<usize, PartError> {
+        let (rows, row) = (self.rows(group)?, row as usize);
+        Ok(match self.facts(&rows, row)?.kind {
+            RowKind::Floats => 0,
+            RowKind::Exponential | RowKind::CustomBounds => rows.counts(row) * (size_of::<Bucket>() + size_of::<u64>()),
+            RowKind::Exemplars => (rows.length(row, List::Times) + rows.length(row, List::LabelTexts)) * EXEMPLAR_BYTES,
+        })
+    }
+
+    /// The memory of its unpacked pages.
+    pub fn memory_bytes(&self) -> usize {
+        self.pages.iter().map(|page| page.numbers.len() * size_of::<u64>() + page.texts.len() + page.packed.len()).sum()
+    }
+
+    /// What deletes have left of a row's times within a range. `None` when they have removed none.
+    pub(crate) fn left_of(
+        &mut self,
+        (group, row): (u32, u32),
+        range: (i64, i64),
+    ) -> Result<Option<Vec<(i64, i64)>>, PartError> {
+        if self.deletes.0.is_empty() {
+            return Ok(None);
+        }
+        let rows = self.rows(group)?;
+        self.facts(&rows, row as usize)?;
+        Ok(self.contents.left_of(&rows, row as usize, range, &self.deletes))
+    }
+
+    /// Appends to `samples` the samples of a row that are in a range, both ends included. After an error the caller
+    /// truncates `samples` to their former length.
+    pub fn read(&mut self, row: (u32, u32), range: (i64, i64), samples: &mut Samples) -> Result<(), PartError> {
+        let left = self.left_of(row, range)?;
+        left.as_deref().unwrap_or(&[range]).iter().try_for_each(|range| self.read_range(row, *range, samples))
+    }
+
+    /// Like [`RowReader::read`], for a row of exemplars.
+    pub fn read_exemplars(
+        &mut self,
+        row: (u32, u32),
+        range: (i64, i64),
+        exemplars: &mut Vec<Exemplar>,
+    ) -> Result<(), PartError> {
+        let left = self.left_of(row, range)?;
+        left.as_deref()
+            .unwrap_or(&[range])
+            .iter()
+            .try_for_each(|range| self.read_exemplar_range(row, *range, exemplars))
+    }
+
+    fn read_range(
+        &mut self,
+        (group, row): (u32, u32),
+        range: (i64, i64),
+        samples: &mut Samples,
+    ) -> Result<(), PartError> {
+        let (rows, row, before) = (self.rows(group)?, row as usize, samples.times_ms.len());
+        let kind = self.facts(&rows, row)?.kind;
+        let wanted = self.read_values(&rows, group, row, range, samples)?;
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        if rows.length(row, List::Starts) > 0 {
+            self.open(&rows, group, row, List::Starts)?;
+            let starts = self.list(List::Starts).get(wanted.clone()).ok_or_else(|| self.mismatch())?;
+            samples.starts_ms.resize(before, 0);
+            samples.starts_ms.extend(starts.iter().map(|start| start.cast_signed()));
+        } else if !samples.starts_ms.is_empty() {
+            samples.starts_ms.resize(samples.times_ms.len(), 0);
+        }
+        if kind == RowKind::Floats {
+            if !samples.histograms.is_empty() {
+                samples.histograms.resize(samples.times_ms.len(), None);
+            }
+            return Ok(());
+        }
+        for (list, _) in &List::ALL[BASIC_LISTS..] {
+            self.open(&rows, group, row, *list)?;
+        }
+        let lists = List::ALL.map(|(list, _)| self.list(list));
+        let histograms = read_row(&lists, kind, wanted, &samples.values[before..]).ok_or_else(|| self.mismatch())?;
+        samples.values[before..].fill(f64::NAN);
+        samples.histograms.resize(before, None);
+        samples.histograms.extend(histograms.into_iter().map(|histogram| Some(Arc::new(histogram))));
+        Ok(())
+    }
+
+    fn read_exemplar_range(
+        &mut self,
+        (group, row): (u32, u32),
+        range: (i64, i64),
+        exemplars: &mut Vec<Exemplar>,
+    ) -> Result<(), PartError> {
+        let (rows, row, mut points) = (self.rows(group)?, row as usize, Samples::default());
+        let wanted = self.read_values(&rows, group, row, range, &mut points)?;
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        self.open(&rows, group, row, List::LabelCounts)?;
+        self.open(&rows, group, row, List::LabelTexts)?;
+        let page = &self.pages[List::LabelTexts as usize];
+        let end_of =
+            |count: usize| page.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0);
+        let mut texts = page.at.1.clone().map(|place| &page.texts[end_of(place)..end_of(place + 1)]);
+        let counts = self.list(List::LabelCounts).get(..wanted.end).ok_or_else(|| self.mismatch())?;
+        for (place, count) in counts.iter().enumerate() {
+            let pairs: Option<Vec<_>> = (0..*count).map(|_| Some((texts.next()?, texts.next()?))).collect();
+            let pairs = pairs.ok_or_else(|| self.mismatch())?.into_iter();
+            if let Some(place) = place.checked_sub(wanted.start) {
+                let labels = LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect());
+                exemplars.push(Exemplar { time_ms: points.times_ms[place], value: points.values[place], labels });
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends the times and values in a range, and returns their places in the row.
+    fn read_values(
+        &mut self,
+        rows: &GroupRows,
+        group: u32,
+        row: usize,
+        (first_ms, last_ms): (i64, i64),
+        samples: &mut Samples,
+    ) -> Result<Range<usize>, PartError> {
+        let facts = self.facts(rows, row)?;
+        if facts.first_ms > last_ms || facts.last_ms < first_ms {
+            return Ok(0..0);
+        }
+        self.open(rows, group, row, List::Times)?;
+        let times = self.list(List::Times);
+        let from = times.partition_point(|time| time.cast_signed() < first_ms);
+        let to = times.partition_point(|time| time.cast_signed() <= last_ms).max(from);
+        samples.times_ms.extend(times[from..to].iter().map(|time| time.cast_signed()));
+        match facts.form {
+            ValueForm::Scaled(exponent) => {
+                self.open(rows, group, row, List::Numbers)?;
+                let numbers = &self.list(List::Numbers)[from..to];
+                let value = |number: &u64, exponent| unscaled(facts.base.wrapping_add(number.cast_signed()), exponent);
+                match exponent {
+                    // Most are whole numbers, and the compiler knows that these are divided by one.
+                    0 => samples.values.extend(numbers.iter().map(|number| value(number, 0))),
+                    _ => samples.values.extend(numbers.iter().map(|number| value(number, exponent))),
+                }
+            }
+            ValueForm::Bits => {
+                self.open(rows, group, row, List::Doubles)?;
+                samples.values.extend(self.list(List::Doubles)[from..to].iter().map(|bits| f64::from_bits(*bits)));
+            }
+        }
+        Ok(from..to)
+    }
+
+    fn facts(&self, rows: &GroupRows, row: usize) -> Result<RowFacts, PartError> {
+        rows.rows.get(row).copied().ok_or_else(|| PartError::malformed(&self.contents.path, "it has no such row"))
+    }
+
+    fn mismatch(&self) -> PartError {
+        PartError::malformed(&self.contents.path, "a page does not match its index")
+    }
+
+    fn rows(&mut self, group: u32) -> Result<Arc<GroupRows>, PartError> {
+        match &self.group {
+            Some((number, rows)) if *number == group => Ok(rows.clone()),
+            _ => {
+                let rows = self.contents.rows(group as usize, &self.cache)?;
+                self.group = Some((group, rows.clone()));
+                // The next row group may reuse the unpacked page.
+                self.pages.iter_mut().for_each(|list| list.rows = 0..0);
+                Ok(rows)
+            }
+        }
+    }
+
+    /// The list of the row that was opened last.
+    fn list(&self, list: List) -> &[u64] {
+        let page = &self.pages[list as usize];
+        &page.numbers[page.at.1.clone()]
+    }
+
+    /// Unpacks the page with a row's list, for [`RowReader::list`].
+    fn open(&mut self, rows: &GroupRows, group: u32, row: usize, list: List) -> Result<(), PartError> {
+        if !self.pages[list as usize].rows.contains(&row) {
+            let last = std::mem::take(&mut self.pages[list as usize]);
+            if rows.length(row, list) == 0 {
+                return Ok(());
+            }
+            self.pages[list as usize] = self.unpack(rows, group, row, list, last)?;
+        }
+        let open = &mut self.pages[list as usize];
+        // Rows are mostly read in order.
+        let (from_row, from) = if open.at.0 <= row { (open.at.0, open.at.1.start) } else { (open.rows.start, 0) };
+        let start = from + (from_row..row).map(|row| rows.length(row, list)).sum::<usize>();
+        open.at = (row, start..start + rows.length(row, list));
+        Ok(())
+    }
+
+    fn unpack(
+        &self,
+        rows: &GroupRows,
+        group: u32,
+        row: usize,
+        list: List,
+        last: OpenPage,
+    ) -> Result<OpenPage, PartError> {
+        let path = &self.contents.path;
+        let malformed = || self.mismatch();
+        let pages = &rows.pages[list as usize];
+        let page = pages.get(pages.partition_point(|page| page.rows.end <= row)).ok_or_else(malformed)?;
+        let chunk = self.contents.groups[group as usize].chunks.get(list.leaf()).ok_or_else(malformed)?;
+        let start = chunk.start.checked_add(page.bytes.start as u64).ok_or_else(malformed)?;
+        if page.bytes.end as u64 > chunk.bytes {
+            return Err(malformed());
+        }
+        let bytes = read_at(&*self.file, path, start, page.bytes.len())?;
+        check(path, "page", start, &bytes, page.crc32c)?;
+        let count = page.rows.clone().map(|row| rows.length(row, list)).sum();
+        let at = (page.rows.start, 0..0);
+        // Series that are measured at one moment have the same times.
+        if last.packed == bytes && last.numbers.len() == count {
+            return Ok(OpenPage { rows: page.rows.clone(), at, ..last });
+        }
+        let is_possible = count <= ROW_SAMPLES_MAX;
+        let (numbers, texts) =
+            is_possible.then(|| unpacked(&bytes, count, list.form())).flatten().ok_or_else(malformed)?;
+        Ok(OpenPage { rows: page.rows.clone(), numbers, texts, packed: bytes, at })
+    }
+}
+
+/// The elements of a page; `None` unless there are exactly `count`.
+fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, String)> {
+    let page = ChunkPages::new(bytes, Packing::Zstd, PAGE_BYTES_MAX).next().ok()??;
+    let plain = page.unpack(bytes).ok().filter(|_| page.kind == PageKind::Data)?;
+    // The levels of repetition and definition only repeat what the index says.
+    let mut rest = behind_levels(behind_levels(&plain)?)?;
+    let mut texts = String::new();
+    let numbers = match form {
+        ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => read_deltas(rest, count).ok()?,
+        ListForm::Split if rest.len() != count.checked_mul(8)? => return None,
+        ListForm::Split => {
+            let mut numbers = vec![0u64; count];
+            for (place, bytes) in rest.chunks_exact(count.max(1)).enumerate() {
+                for (number, byte) in numbers.iter_mut().zip(bytes) {
+                    *number |= u64::from(*byte) << (8 * place);
+                }
+            }
+            numbers
+        }
+        ListForm::Texts => {
+            let ends = (0..count).map(|_| {
+                let length = u32::from_le_bytes(*rest.split_off(..4)?.first_chunk()?);
+                texts.push_str(std::str::from_utf8(rest.split_off(..length as usize)?).ok()?);
+                Some(texts.len() as u64)
+            });
+            ends.collect::<Option<_>>()?
+        }
+    };
+    Some((numbers, texts))
+}
+
+fn behind_levels(bytes: &[u8]) -> Option<&[u8]> {
+    let (length, rest) = bytes.split_first_chunk::<4>()?;
+    rest.get(usize::try_from(u32::from_le_bytes(*length)).ok()?..)
+}

@@ -1,0 +1,238 @@
+use super::*;
+use crate::limits::GROUP_RECORDS_MAX;
+use arrow_array::cast::AsArray;
+use arrow_array::types::{Float64Type, Int64Type, TimestampMillisecondType, UInt8Type, UInt32Type};
+use arrow_array::{Array, RecordBatch};
+use basics::Disk;
+use bytes::Bytes;
+use model::{LabelSet, STALE, Samples, SeriesSelection};
+use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use proptest::prelude::*;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use testkit::faulty_disk::FaultyDisk;
+
+const SETTINGS: SeriesSettings = SeriesSettings { zstd_level: 1, group_samples: 40, page_samples: 7 };
+/// By series, time and bits of the value.
+type Everything = BTreeMap<(String, String), Vec<(i64, u64)>>;
+
+fn labels(name: &str, instance: &str) -> LabelSet {
+    let pairs = [("__name__", name), ("instance", instance), ("Zone", "a")];
+    LabelSet::new(pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect())
+}
+
+fn write(disk: &FaultyDisk, dir: &Path, all: &Everything) -> WrittenSeries {
+    let mut writer = SeriesWriter::create(disk, dir, SETTINGS, SeriesColumns::Basic).unwrap();
+    let mut series: Vec<_> = all.iter().map(|((name, instance), samples)| (labels(name, instance), samples)).collect();
+    series.sort_by(|one, other| compare_labels(&one.0, &other.0));
+    for (labels, samples) in series {
+        let texts = writer.texts();
+        let labels: Vec<_> = labels.iter().map(|(name, value)| (texts.number(name), texts.number(value))).collect();
+        let (times, values): (Vec<i64>, Vec<f64>) =
+            samples.iter().map(|(time, bits)| (*time, f64::from_bits(*bits))).unzip();
+        writer.push(&labels, &Samples::floats(times, values), 0..samples.len()).unwrap();
+    }
+    writer.finish(disk).unwrap().unwrap()
+}
+
+/// All rows by this crate's own reader.
+fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> Everything {
+    let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+    let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), written.files);
+    assert_eq!(part.verify().unwrap(), written.samples);
+    let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
+    let (mut finder, mut reader) = (
+        part.finder(&selection, RowKinds::ALL, PartDeletes::default()).unwrap(),
+        part.reader(PartDeletes::default()).unwrap(),
+    );
+    let (mut found, mut all) = (Vec::new(), Everything::new());
+    for group in 0..finder.groups() {
+        finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
+        for row in &found {
+            let labels = finder.labels(row);
+            assert_eq!(finder.hash(row), context.hash(&labels));
+            let mut samples = Samples::default();
+            reader.read((row.group, row.row), (i64::MIN, i64::MAX), &mut samples).unwrap();
+            let bits = samples.values.iter().map(|value| value.to_bits());
+            let series = all.entry((labels.get("__name__").to_owned(), labels.get("instance").to_owned())).or_default();
+            series.extend(samples.times_ms.iter().copied().zip(bits));
+        }
+    }
+    all
+}
+
+/// All rows as the Parquet library has them.
+fn read_by_library(disk: &FaultyDisk, dir: &Path) -> Everything {
+    let bytes = Bytes::from(disk.bytes_of(&dir.join(SERIES_FILE)));
+    let reader = ParquetRecordBatchReaderBuilder::try_new(bytes).unwrap().build().unwrap();
+    let mut all = Everything::new();
+    for batch in reader {
+        let batch = batch.unwrap();
+        (0..batch.num_rows()).for_each(|row| read_row(&batch, row, &mut all));
+    }
+    all
+}
+
+fn read_row(batch: &RecordBatch, row: usize, all: &mut Everything) {
+    let column = |name| batch.column_by_name(name).unwrap();
+    let pairs = column("labels").as_map().value(row);
+    let (keys, values) = (pairs.column(0).as_string::<i32>(), pairs.column(1).as_string::<i32>());
+    let label = |name| (0..pairs.len()).find(|place| keys.value(*place) == name).map(|place| values.value(place));
+    assert_eq!(label("Zone"), Some("a"));
+    let times = column("times").as_list::<i32>().value(row);
+    let times = times.as_primitive::<TimestampMillisecondType>().values().to_vec();
+    let numbers = column("numbers").as_list::<i32>().value(row);
+    let doubles = column("doubles").as_list::<i32>().value(row);
+    let exponent = column("exponent").as_primitive::<UInt8Type>().value(row);
+    let base = column("base").as_primitive::<Int64Type>().value(row);
+    let numbers = numbers.as_primitive::<Int64Type>().values().iter().map(|number| unscaled(base + number, exponent));
+    let values: Vec<f64> = numbers.chain(doubles.as_primitive::<Float64Type>().values().iter().copied()).collect();
+    assert_eq!(
+        (times.len(), times.len()),
+        (values.len(), column("count").as_primitive::<UInt32Type>().value(row) as usize)
+    );
+    assert_eq!(times[0], column("first").as_primitive::<TimestampMillisecondType>().value(row));
+    assert_eq!(times[times.len() - 1], column("last").as_primitive::<TimestampMillisecondType>().value(row));
+    let name = column("name").as_string::<i32>().value(row).to_owned();
+    let series = all.entry((name, label("instance").unwrap_or_default().to_owned())).or_default();
+    series.extend(times.into_iter().zip(values.into_iter().map(f64::to_bits)));
+}
+
+fn value() -> impl Strategy<Value = u64> {
+    prop_oneof![
+        12 => (-500i64..500, 0u8..3).prop_map(|(number, exponent)| unscaled(number, exponent).to_bits()),
+        1 => any::<u64>(),
+        1 => Just(STALE.to_bits()),
+        1 => Just((-0.0f64).to_bits()),
+    ]
+}
+
+fn everything() -> impl Strategy<Value = Everything> {
+    let series = (prop::sample::select(vec!["", "a", "b", "requests"]), 0u8..12);
+    let series = series.prop_map(|(name, instance)| (name.to_owned(), format!("host-{instance}")));
+    let times = prop_oneof![9 => (0i64..200).prop_map(|step| step * 15_000), 1 => any::<i64>()];
+    let samples = prop::collection::btree_map(times, value(), 1..60).prop_map(|samples| samples.into_iter().collect());
+    prop::collection::btree_map(series, samples, 1..12)
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
+
+    #[test]
+    fn series_come_back_bit_for_bit_and_any_reader_of_parquet_finds_the_same(all in everything()) {
+        let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+        let written = write(&disk, dir, &all);
+        prop_assert_eq!(&read(&disk, dir, &written), &all);
+        prop_assert_eq!(&read_by_library(&disk, dir), &all);
+    }
+
+    #[test]
+    fn merged_parts_have_each_time_once_and_the_later_part_counts(parts in prop::collection::vec(everything(), 2..5)) {
+        let disk = FaultyDisk::new(1);
+        let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+        let mut wanted: BTreeMap<(String, String), BTreeMap<i64, u64>> = BTreeMap::new();
+        let mut inputs = Vec::new();
+        for (number, part) in parts.iter().enumerate() {
+            let dir = format!("/parts/{number}");
+            inputs.push(context.part(Arc::new(disk.clone()), dir.clone().into(), write(&disk, Path::new(&dir), part).files));
+            part.iter().for_each(|(series, samples)| wanted.entry(series.clone()).or_default().extend(samples.iter().copied()));
+        }
+        let wanted: Everything = wanted.into_iter().map(|(series, samples)| (series, samples.into_iter().collect())).collect();
+        let inputs: Vec<_> = inputs.iter().map(|part| (part, PartDeletes::default())).collect();
+        let dir = Path::new("/parts/merged");
+        let merged = merge_series(&disk, dir, &inputs, SETTINGS, None, &|| false).unwrap();
+        let counted = |all: &Everything| all.values().map(|samples| samples.len() as u64).sum::<u64>();
+        prop_assert_eq!(merged.written.as_ref().unwrap().samples, counted(&wanted));
+        prop_assert_eq!(merged.doubled + merged.written.as_ref().unwrap().samples, parts.iter().map(counted).sum::<u64>());
+        prop_assert_eq!(read(&disk, dir, merged.written.as_ref().unwrap()), wanted);
+    }
+}
+
+#[test]
+fn a_series_of_decimals_is_one_row_and_its_stale_marker_another() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let decimals = (0..100).map(|step| (step * 15_000, (step as f64 / 4.0).to_bits()));
+    let samples: Vec<(i64, u64)> = decimals.chain([(1_500_000, STALE.to_bits())]).collect();
+    let all = Everything::from([(("up".to_owned(), "host-1".to_owned()), samples)]);
+    let written = write(&disk, dir, &all);
+    assert_eq!((written.rows, written.samples), (2, 101));
+    assert_eq!(read(&disk, dir, &written), all);
+}
+
+#[test]
+fn an_index_of_any_bytes_is_read_without_harm() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let all = Everything::from([(("up".to_owned(), "host-1".to_owned()), vec![(1, 2), (3, 4)])]);
+    let written = write(&disk, dir, &all);
+    let index = dir.join(SERIES_INDEX_FILE);
+    let sound = disk.bytes_of(&index);
+    for offset in 16..sound.len() {
+        for bit in 0..8 {
+            let mut bytes = sound.clone();
+            bytes[offset] ^= 1 << bit;
+            crate::formats::part::index_file::mend_index_checksums(&mut bytes);
+            disk.put(&index, &bytes);
+            let tail_at = bytes.len() - 16 - 28 * 3;
+            let mut files = written.files;
+            files.index.tail_crc32c = crc32c::crc32c(&bytes[tail_at..]);
+            let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+            let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), files);
+            let selection = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
+            let (Ok(mut finder), Ok(mut reader)) =
+                (part.finder(&selection, RowKinds::ALL, PartDeletes::default()), part.reader(PartDeletes::default()))
+            else {
+                continue;
+            };
+            let mut found = Vec::new();
+            for group in 0..finder.groups() {
+                if finder.find(group, &mut found, &|_| Ok(())).is_err() {
+                    continue;
+                }
+                for row in &found {
+                    let mut samples = Samples::default();
+                    drop(reader.read((row.group, row.row), (i64::MIN, i64::MAX), &mut samples));
+                    assert!(samples.values.len() <= GROUP_RECORDS_MAX as usize);
+                }
+            }
+        }
+    }
+    let _disk: &dyn Disk = &disk;
+}
+
+#[test]
+fn a_search_for_series_can_be_stopped_between_two_labels_of_a_row_group() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let all = (0..9).map(|number| (("up".to_owned(), format!("host-{number}")), vec![(1, 0)])).collect();
+    let context = Arc::new(SeriesContext::new(1 << 20, LabelHash::default()));
+    let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), write(&disk, dir, &all).files);
+    let matchers = vec![model::LabelMatcher {
+        name: "instance".into(),
+        test: model::LabelTest::Equal("x".into()),
+        is_negated: true,
+    }];
+    let selection = SeriesSelection { matchers, first_ms: i64::MIN, last_ms: i64::MAX };
+    let (mut found, left) = (Vec::new(), std::cell::Cell::new(20_usize));
+    let stopped = || model::SeriesError::Stopped("too long".to_owned());
+    let worked = |bytes| left.get().checked_sub(bytes).map(|rest| left.set(rest)).ok_or_else(stopped);
+    assert!(
+        part.finder(&selection, RowKinds::ALL, PartDeletes::default())
+            .unwrap()
+            .find(0, &mut found, &worked)
+            .unwrap()
+            .is_err()
+    );
+    assert_eq!(found.len(), 3);
+}
+
+#[test]
+fn long_rows_whose_pages_are_aligned_or_packed_in_pieces_come_back() {
+    let (disk, dir) = (FaultyDisk::new(1), Path::new("/parts/1"));
+    let series = |name: &str, value: fn(i64) -> f64| {
+        ((name.to_owned(), "host-1".to_owned()), (0..3_001).map(|step| (step, value(step).to_bits())).collect())
+    };
+    let counter = series("counter", |step| (step * 20 + step * step % 19) as f64);
+    let all = Everything::from([counter, series("exact", |step| (step as f64 + 0.3).sqrt())]);
+    let written = write(&disk, dir, &all);
+    assert_eq!((read(&disk, dir, &written), read_by_library(&disk, dir)), (all.clone(), all));
+}

@@ -1,0 +1,36 @@
+//! Loads the indexes of the newest parts before a query needs them.
+//!
+//! A search for a rare word reads the index of every part that may hold it. Loading those from the disk takes several times as
+//! long as the rest of the search.
+
+use crate::lifecycle::store::{LivePart, PartStore};
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+impl PartStore {
+    /// Loads the indexes of the newest parts, as many as fit the cache. Calls `is_stopped` before each part. Evicted
+    /// parts are left to the queries that need them.
+    pub(super) fn prefetch(&self, is_stopped: &dyn Fn() -> bool) {
+        let mut parts: Vec<Arc<LivePart>> = self.view().all_parts().cloned().collect();
+        parts.sort_by_key(|part| Reverse(part.time_range().end));
+        // The rest of the cache is for queries on older parts.
+        let mut free_bytes = self.kind.settings.kept_bytes / 8 * 7;
+        for part in parts.iter().filter(|part| !part.is_remote()) {
+            if part.part().index_bytes() > free_bytes || is_stopped() {
+                return;
+            }
+            free_bytes = free_bytes.saturating_sub(part.prefetch());
+        }
+    }
+}
+
+impl LivePart {
+    /// Loads its index and returns the memory that takes. Only the first call reads, even if it fails.
+    fn prefetch(&self) -> u64 {
+        let load = || self.part().read_ahead().inspect_err(|error| self.report_damage(error)).unwrap_or_default();
+        *self.prefetched_bytes.get_or_init(load)
+    }
+}
+
+#[cfg(test)]
+mod tests;

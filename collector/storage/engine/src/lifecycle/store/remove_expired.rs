@@ -1,0 +1,116 @@
+//! Removes expired records from parts that also have others, by splitting those parts. [`Store::expire`] removes whole parts.
+//!
+//! Nothing about retention is stored. What a part holds is estimated from its rollup after each start, and read from its records
+//! before a split, so changed rules apply to all data. A split is a merge with one input and several outputs, and commits like one.
+
+use super::{LivePart, MergeOutcome, PartKind, PartReadError, Store, StoreError};
+use crate::expiry::{ExpiryWindow, PartExpiry, RetentionClass, RetentionRules, TenantRetention};
+use crate::formats::manifest::{PartEntry, PartId};
+use crate::lifecycle::merge_plan::{Merge, MergeReason};
+use crate::lifecycle::retention::RetainedPart;
+use basics::Timestamp;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+impl<K: PartKind> Store<K> {
+    /// Sets the rules, once. Without them no part is split, and only the retention given to [`Store::expire`] counts.
+    pub fn retain_by(&self, rules: RetentionRules) {
+        assert!(self.retention.set(rules).is_ok(), "a store gets its rules once");
+    }
+
+    /// Estimates when the records of each new part expire. False when the caller asked to stop.
+    pub(super) fn estimate_expiries(&self, is_stopped: &dyn Fn() -> bool) -> bool {
+        let Some(rules) = self.retention.get() else { return true };
+        let new: Vec<_> = self.view().all_parts().filter(|part| part.expiry().is_none()).cloned().collect();
+        for part in new {
+            if is_stopped() {
+                return false;
+            }
+            let retention = rules.of_tenant(part.entry().tenant);
+            if retention.is_uniform() {
+                part.exact_expiry.get_or_init(|| any_of(part.entry(), &retention));
+            } else {
+                let estimate = K::estimate_expiry(self, part.part(), &retention);
+                part.estimated_expiry.get_or_init(|| estimate.unwrap_or_else(|| any_of(part.entry(), &retention)));
+            }
+        }
+        true
+    }
+
+    /// Splits the part whose records expired first. `None` when no part is due.
+    pub(super) fn remove_expired(
+        &self,
+        now: Timestamp,
+        is_stopped: &dyn Fn() -> bool,
+    ) -> Result<Option<MergeOutcome>, StoreError> {
+        let Some(rules) = self.retention.get() else { return Ok(None) };
+        // A part with a damaged index waits for a rebuild, or until all its records have expired.
+        let is_due = |part: &&Arc<LivePart<K::Part>>| {
+            part.expiry().is_some_and(|expiry| expiry.is_due(now)) && K::index_damage(part.part()).is_none()
+        };
+        let mut due: Vec<_> = self.view().all_parts().filter(is_due).cloned().collect();
+        due.sort_by_key(|part| part.expiry().map(PartExpiry::first));
+        for part in due {
+            if is_stopped() {
+                return Ok(Some(MergeOutcome::Stopped));
+            }
+            let mut retention = rules.of_tenant(part.entry().tenant);
+            let unread = |error: PartReadError| StoreError::Unread { part: part.id(), what: error.to_string() };
+            retention.failed = K::failed_traces(self, part.entry(), &retention).map_err(unread)?;
+            let expiry = &match part.exact_expiry.get().filter(|_| retention.failed.is_none()) {
+                Some(expiry) => expiry.clone(),
+                None => match K::read_expiry(self, part.part(), &retention) {
+                    // More traces may have failed since an earlier reading, and the windows must hold their spans too.
+                    Ok(read) => read.and(part.exact_expiry.get_or_init(|| read.clone())),
+                    Err(PartReadError::Damaged(reason)) => {
+                        return self.quarantine_input(part.id(), reason).map(Some);
+                    }
+                    Err(error) => return Err(unread(error)),
+                },
+            };
+            if expiry.is_due(now) {
+                let window = |expiries| ExpiryWindow { expiries, retention: &retention, part: expiry };
+                let windows: Vec<ExpiryWindow<'_>> = expiry.windows(now).into_iter().map(window).collect();
+                let windows: Vec<_> = windows.iter().map(Some).collect();
+                let pick = |parts: &[_]| Merge::of_one(part.id(), parts, MergeReason::Expired);
+                return self.merge_into(&pick, &windows, is_stopped).map(Some);
+            }
+        }
+        Ok(None)
+    }
+
+    /// The slice in which each part begins to expire, if that is soon.
+    pub(super) fn expiry_slices(&self, now: Timestamp) -> BTreeMap<PartId, Timestamp> {
+        self.view().all_parts().filter_map(|part| Some((part.id(), part.expiry()?.slice(now)?))).collect()
+    }
+
+    /// Calls `each` with every part, also those in quarantine, and with what is known of its records. A part that was not examined
+    /// yet has the longest retention of its tenant.
+    pub(super) fn each_retained(&self, each: &mut dyn FnMut(RetainedPart, Option<&PartExpiry>)) {
+        let (state, live): (_, BTreeMap<_, _>) = {
+            let view = self.view();
+            (view.state.clone(), view.all_parts().map(|part| (part.id(), part.clone())).collect())
+        };
+        for entry in state.parts() {
+            let expiry = live.get(&entry.id).and_then(|part| part.expiry());
+            let keep = match expiry {
+                Some(expiry) => Some(expiry.last().since(entry.time_max)),
+                None => self.retention.get().map(|rules| rules.of_tenant(entry.tenant).longest()),
+            };
+            each(RetainedPart { keep, ..RetainedPart::from(&**entry) }, expiry);
+        }
+    }
+}
+
+/// Assumes that a part has records of each retention at all its times.
+fn any_of(entry: &PartEntry, retention: &TenantRetention<'_>) -> PartExpiry {
+    let mut expiry = PartExpiry::default();
+    for keep in retention.keeps() {
+        let records = if keep == retention.longest() { entry.records } else { 0 };
+        expiry.add(keep, RetentionClass { records, time_min: entry.time_min, time_max: entry.time_max });
+    }
+    expiry
+}
+
+#[cfg(test)]
+mod tests;
