@@ -1,21 +1,25 @@
 //! Turns a request into a durable entry: validate it, reserve memory, check the quota, mask, append, answer.
 
+mod mask;
 mod message;
 
+use crate::decoding::json_growth_bytes;
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::error::IngestError;
 use crate::ledger::{Ledger, Protocol, RequestSums, RuleCounts};
 use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, IngestSettings, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
-    RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
+    ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET, RECORD_BYTES_MAX,
+    RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
-use crate::mask::{Applied, ValidatedRequest};
 use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
+use crate::request::{Format, IngestRequest, Receipt, Submission};
 use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
-use crate::series_limit::{SeriesCapacity, SeriesVerdict};
+use crate::series_limit::SeriesCapacity;
+use crate::series_verdict::SeriesVerdict;
+use crate::settings::IngestSettings;
 use crate::store_queue::{Doubt, OnVerdict, Pending};
 use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
@@ -24,9 +28,10 @@ use bytes::Bytes;
 use codecs::inflate::Coding;
 use codecs::joined;
 use codecs::otlp::records::{RecordLimits, Validation};
-use codecs::remote_write::{WrittenCounts, v2};
+use codecs::remote_write::v2;
 use live_series::LiveSeries;
 use log_parser::Bounds;
+use mask::{Applied, ValidatedRequest};
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
@@ -34,72 +39,6 @@ use record_store::{RecordStore, RetentionRules};
 use std::sync::Arc;
 use std::time::Duration;
 use wal::NewEntry;
-
-/// The encoding of a body.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Format {
-    /// The OTLP message in protobuf.
-    Protobuf,
-    /// The OTLP message in its JSON mapping.
-    Json,
-    /// Prometheus remote write 1.0. Only metrics use it.
-    RemoteWrite,
-    /// Prometheus remote write 2.0.
-    RemoteWrite2,
-}
-
-impl Format {
-    /// True for either version.
-    pub fn is_remote_write(self) -> bool {
-        matches!(self, Format::RemoteWrite | Format::RemoteWrite2)
-    }
-}
-
-/// A request as a receiver submits it: read, decompressed, and with its memory reserved.
-pub struct IngestRequest {
-    /// The tenant it belongs to.
-    pub tenant: TenantId,
-    /// The body's format.
-    pub format: Format,
-    /// The compression of `raw`.
-    pub coding: Coding,
-    /// The body as received, in pieces.
-    pub raw: Vec<Bytes>,
-    /// The body decompressed. Without compression the same memory as the single piece of `raw`.
-    pub plain: Bytes,
-    /// Memory reserved for `raw` and `plain`.
-    pub reservation: Reservation,
-}
-
-/// How a request is counted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Submission {
-    /// The way by which it came.
-    pub protocol: Protocol,
-    /// False when the receiver will submit it again after a retryable error, which then is no refusal.
-    pub is_last_attempt: bool,
-}
-
-impl Submission {
-    /// The only attempt with a request that came in this format.
-    pub fn of(format: Format) -> Submission {
-        let protocol = if format.is_remote_write() { Protocol::RemoteWrite } else { Protocol::Otlp };
-        Submission { protocol, is_last_attempt: true }
-    }
-}
-
-/// The response for the sender.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Receipt {
-    /// Records counted in the request.
-    pub received: u32,
-    /// Records that are rejected; the sender must not send them again.
-    pub rejected: u32,
-    /// Why records were rejected, or what else the sender should know; empty when there is nothing to say.
-    pub message: String,
-    /// What was accepted of a remote write request besides floats.
-    pub written: WrittenCounts,
-}
 
 /// How far admission may run ahead of the store.
 struct Pace {
@@ -754,11 +693,6 @@ fn refused(ledger: &Ledger, account: (TenantId, Telemetry), bytes: u64, error: I
     let (tenant, signal) = account;
     ledger.refuse(tenant, signal, bytes, error.refuse_reason());
     error
-}
-
-/// An upper bound for the protobuf form of a JSON body; the translation enforces the same limit.
-pub(crate) fn json_growth_bytes(signal: Telemetry, json: &[u8]) -> u64 {
-    (codecs::otlp_json::growth_max(signal) * json.len()) as u64
 }
 
 #[cfg(test)]

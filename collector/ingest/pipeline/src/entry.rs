@@ -3,9 +3,9 @@
 //! The format is drawn in docs/formats/ingest-entry.md. The log's own checksum covers all of it; this file only checks
 //! that the fields are consistent.
 
-use crate::admission::{Format, Receipt};
 use crate::ledger::RequestSums;
-use crate::series_limit::SeriesVerdict;
+use crate::request::{Format, Receipt};
+use crate::series_verdict::SeriesVerdict;
 use basics::{TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;

@@ -26,6 +26,7 @@
 mod admission;
 mod backup;
 mod collector_id;
+mod decoding;
 mod entry;
 mod entry_map;
 mod error;
@@ -34,13 +35,16 @@ pub mod limits;
 mod log_consumer;
 mod log_reader;
 mod log_view;
-mod mask;
+mod mask_rules;
 mod outbox;
 mod pace;
 mod quota;
 mod refused_requests;
+mod request;
 mod retries;
 mod series_limit;
+mod series_verdict;
+mod settings;
 mod span_copies;
 mod store_queue;
 mod telemetry_log;
@@ -48,7 +52,7 @@ mod tenant_directory;
 mod writer;
 mod written_series;
 
-pub use admission::{Format, Ingest, IngestRequest, Receipt, Submission};
+pub use admission::Ingest;
 pub use backup::{
     BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, PUBLISHED_FILE,
     RecordBackupSource, WAL_DIR, seal_metrics,
@@ -57,16 +61,17 @@ pub use collector_id::{open_collector_id, read_collector_id, write_collector_id}
 pub use entry::{EntryError, IngestEntry, LeftOut, SeriesNote, entry_kind};
 pub use error::IngestError;
 pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefuseReason, Refused, RuleCounts};
-pub use limits::IngestSettings;
 pub use log_consumer::LogConsumer;
 pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;
-pub use mask::{DropRule, DropRuleError, MaskSettings, NamedRule};
+pub use mask_rules::{DropRule, DropRuleError, MaskSettings, NamedRule};
 pub use model::{Signal, Telemetry};
 pub use outbox::{Outbox, OutboxEntries, blank_entry};
 pub use quota::{OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
-pub use series_limit::SeriesVerdict;
+pub use request::{Format, IngestRequest, Receipt, Submission};
+pub use series_verdict::SeriesVerdict;
+pub use settings::IngestSettings;
 pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
 pub use writer::{ReadRequest, RecordReader, ReplayReport, StoreWriter};

@@ -1,9 +1,6 @@
 //! Limits of admission, and how they fit together.
 
-use crate::mask::MaskSettings;
-use crate::quota::QuotaSettings;
 use basics::{GIB, KIB, MIB};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Largest request body, on the wire and after decompression (the OTLP specification's recommendation).
@@ -113,44 +110,6 @@ const _: () = assert!(READERS_EIGHTHS_OF_LOG + 8 / SEAL_SHARE_OF_LOG < 8 - 8 / L
 const _: () = assert!(RECORDS_MAX <= 1 << 20);
 const _: () = assert!(RECORD_BYTES_MAX <= REQUEST_BYTES_MAX);
 const _: () = assert!(REQUEST_BYTES_MAX < GIB);
-
-/// The admission settings that an operator may change. `Default` gives the documented defaults.
-#[derive(Debug, Clone)]
-pub struct IngestSettings {
-    /// Largest request body in bytes, on the wire and decompressed.
-    pub request_bytes_max: u64,
-    /// How long records are kept.
-    pub retention: Duration,
-    /// How far ahead of our clock a record may be.
-    pub ahead_max: Duration,
-    /// How long a replay waits for memory before it takes more than the budget has.
-    pub replay_memory_wait: Duration,
-    /// How much each tenant may send.
-    pub quotas: QuotaSettings,
-    /// What is masked or dropped before a request is written.
-    pub mask: Option<Arc<MaskSettings>>,
-}
-
-impl Default for IngestSettings {
-    fn default() -> Self {
-        IngestSettings {
-            request_bytes_max: REQUEST_BYTES_MAX,
-            retention: RETENTION,
-            ahead_max: AHEAD_MAX,
-            replay_memory_wait: REPLAY_MEMORY_WAIT,
-            quotas: QuotaSettings::default(),
-            mask: None,
-        }
-    }
-}
-
-impl IngestSettings {
-    /// The request limit under a memory budget. A request that could never get its memory must be answered "too large",
-    /// not "try again".
-    pub fn effective_request_bytes_max(&self, budget_bytes: u64) -> u64 {
-        self.request_bytes_max.min(budget_bytes / REQUEST_SHARE_OF_BUDGET)
-    }
-}
 
 /// The table of recent spans takes this share of the memory budget, beside it. A MiB holds 81,920 spans.
 pub const SPAN_COPIES_SHARE_OF_BUDGET: u64 = 128;

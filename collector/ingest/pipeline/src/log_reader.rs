@@ -4,9 +4,9 @@
 //!
 //! Start at [`LogReader::read`].
 
-use crate::admission::Format;
 use crate::entry::{IngestEntry, entry_kind};
 use crate::entry_map::index_of;
+use crate::request::Format;
 use crate::telemetry_log::TelemetryLog;
 use basics::TenantId;
 use bytes::Bytes;

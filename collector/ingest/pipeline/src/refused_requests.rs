@@ -8,7 +8,6 @@
 //! - texts chosen by senders are truncated, and at most [`TENANTS_MAX`] tenants have at most [`PER_TENANT_MAX`] lines
 //!   each.
 
-use crate::admission::Ingest;
 use basics::{TenantName, Timestamp};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
@@ -90,15 +89,6 @@ impl RefusedRequests {
     /// The lines stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantName, Vec<RefusedLine>>> {
         self.lines.lock()
-    }
-}
-
-impl Ingest {
-    /// Records a refused request of this signal.
-    pub fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
-        let [path, agent, message] = [request.path, request.agent, request.message].map(|text| self.mask_text(text));
-        let request = RefusedRequest { path, agent, message, ..request };
-        self.ledger().refused_requests().note(tenant, request, self.log().clock.now());
     }
 }
 

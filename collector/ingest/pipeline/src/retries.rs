@@ -20,10 +20,10 @@ mod file;
 pub(crate) use file::RetriesFile;
 pub use file::fuzz_retries;
 
-use crate::admission::Receipt;
 use crate::entry::{IngestEntry, entry_kind};
 use crate::error::IngestError;
 use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RETRY_WINDOW};
+use crate::request::Receipt;
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
 use parking_lot::{Mutex, MutexGuard};

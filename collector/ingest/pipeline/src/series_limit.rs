@@ -8,59 +8,17 @@
 //!
 //! Start at [`SeriesCapacity::claim`], then [`SeriesVerdict`].
 
-use crate::admission::Receipt;
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
-use crate::limits::{MESSAGE_BYTES_MAX, NEW_SERIES_BYTES, NEW_SERIES_BYTES_PER_OTLP_BYTE};
+use crate::limits::{NEW_SERIES_BYTES, NEW_SERIES_BYTES_PER_OTLP_BYTE};
+use crate::series_verdict::SeriesVerdict;
 use crate::store_queue::Pending;
 use basics::ErrorClass;
-use codecs::remote_write::WrittenCounts;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::Telemetry;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use wal::{Position, Wal, WalReader};
-
-/// The points of one request that were dropped at a limit of series.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SeriesVerdict {
-    /// The position of the request's entry.
-    pub position: u64,
-    /// The ordinals of the points, ascending.
-    pub ordinals: Vec<u32>,
-    /// Of remote write: the native histograms among them, and the exemplars that were dropped with them.
-    pub unwritten: WrittenCounts,
-}
-
-impl SeriesVerdict {
-    pub(crate) fn count(&self) -> u32 {
-        u32::try_from(self.ordinals.len()).unwrap_or(u32::MAX)
-    }
-
-    /// Adds the dropped points to the response.
-    pub(crate) fn amend(&self, receipt: &mut Receipt) {
-        receipt.rejected = receipt.rejected.saturating_add(self.count());
-        receipt.written.histograms = receipt.written.histograms.saturating_sub(self.unwritten.histograms);
-        receipt.written.exemplars = receipt.written.exemplars.saturating_sub(self.unwritten.exemplars);
-        let mut message = format!(
-            "{} of {} points dropped: the series limit is reached and their series are new; send fewer series, or \
-             raise collector.metrics.series and memory.budget{}{}",
-            self.count(),
-            receipt.received,
-            if receipt.message.is_empty() { "" } else { "; " },
-            receipt.message
-        );
-        message.truncate(message.floor_char_boundary(MESSAGE_BYTES_MAX));
-        receipt.message = message;
-    }
-
-    /// Takes the dropped points out of a replayed request.
-    pub(crate) fn apply(&self, pending: &mut Pending) {
-        pending.records = pending.records.saturating_sub(self.count());
-        pending.rejected.extend(&self.ordinals);
-        pending.rejected.sort_unstable();
-    }
-}
 
 /// The room that the stores have for new series, and what admitted requests may take of it.
 pub(crate) struct SeriesCapacity {

@@ -8,7 +8,8 @@ use crate::entry_map::index_of;
 use crate::ledger::RequestSums;
 use crate::limits::{SEARCHABLE_FIRST_BYTES, SEARCHABLE_FIRST_QUEUE_BYTES, WRITER_STEP_BYTES};
 use crate::retries::RequestKey;
-use crate::series_limit::{SeriesClaim, SeriesVerdict};
+use crate::series_limit::SeriesClaim;
+use crate::series_verdict::SeriesVerdict;
 use basics::{Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use model::Telemetry;
@@ -76,6 +77,13 @@ struct QueueState {
 }
 
 impl Pending {
+    /// Takes the dropped points out of a replayed request.
+    pub(crate) fn apply_verdict(&mut self, verdict: &SeriesVerdict) {
+        self.records = self.records.saturating_sub(verdict.count());
+        self.rejected.extend(&verdict.ordinals);
+        self.rejected.sort_unstable();
+    }
+
     fn reserved_bytes(&self) -> u64 {
         self.reservation.as_ref().map_or(0, Reservation::bytes)
     }

@@ -9,20 +9,18 @@ mod unpack;
 pub use records::{ReadRequest, RecordReader};
 
 use crate::admission::Ingest;
+use crate::decoding::kept_ordinals;
 use crate::entry::{IngestEntry, SeriesNote, signal_of};
 use crate::ledger::{DropReason, Ledger};
-use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_TIMEOUT,
-    WRITER_STEP_BYTES,
-};
+use crate::limits::{OVERDRAFT_SHARE_OF_BUDGET, REPLAY_READ_TIMEOUT, WRITER_STEP_BYTES};
 use crate::retries::{KnownRequest, RequestKey};
-use crate::series_limit::{SeriesVerdict, VerdictReader};
+use crate::series_limit::VerdictReader;
+use crate::series_verdict::SeriesVerdict;
 use crate::span_copies::SpanCopies;
 use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::{DroppedPoints, WrittenSeriesCache};
-use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
-use codecs::otlp::records::RecordLimits;
+use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, contain_panic, error_chain};
 use counter::RecordCounter;
 use live_series::{Arrival, LiveSeries};
 use metric_store::MetricStore;
@@ -527,7 +525,7 @@ impl Replay<'_> {
         };
         let mut pending = pending_of(&header, (signal, position), message.into_owned().into());
         if let Some(verdict) = &verdict {
-            verdict.apply(&mut pending);
+            pending.apply_verdict(&verdict);
             drop_points(ledger, header.tenant, verdict);
         }
         Ok(Some(Pending { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
@@ -687,20 +685,6 @@ fn new_records(pending: Pending, batch: DecodedRecords) -> NewRecords {
     NewRecords { tenant, position, received: received_at, batch, ordinals, reservation }
 }
 
-/// The ordinals of the records that were not rejected.
-pub(crate) fn kept_ordinals(kept_count: u32, rejected: &[u32]) -> Vec<u32> {
-    let mut rejected = rejected.iter().copied().peekable();
-    let mut kept = Vec::with_capacity(usize::try_from(kept_count).unwrap_or(0));
-    let mut ordinal = 0u32;
-    while kept.len() < kept_count as usize {
-        if rejected.next_if_eq(&ordinal).is_none() {
-            kept.push(ordinal);
-        }
-        ordinal += 1;
-    }
-    kept
-}
-
 fn drop_undecodable(ledger: &Ledger, position: u64, account: (TenantId, Telemetry), records: u64, error: &DecodeError) {
     let (tenant, signal) = account;
     let name = signal.name();
@@ -713,19 +697,6 @@ fn drop_points(ledger: &Ledger, tenant: TenantId, verdict: &SeriesVerdict) -> u6
     let points = u64::from(verdict.count());
     ledger.drop_records(tenant, Telemetry::Metrics, points, DropReason::SeriesLimit);
     points
-}
-
-/// Only structural limits: which records are accepted was decided when they were acknowledged.
-pub(crate) fn replay_limits(signal: Telemetry) -> RecordLimits {
-    RecordLimits {
-        signal,
-        records_max: RECORDS_MAX,
-        record_bytes_max: RECORD_BYTES_MAX,
-        attributes_max: ATTRIBUTES_MAX,
-        depth_max: DEPTH_MAX,
-        oldest: Timestamp::MIN,
-        newest: Timestamp::MAX,
-    }
 }
 
 #[cfg(test)]

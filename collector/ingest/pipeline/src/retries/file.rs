@@ -4,8 +4,8 @@
 //! before a restart is then stored twice, as in other collectors.
 
 use super::{KnownRequest, RequestKey, Retries};
-use crate::admission::Receipt;
 use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
+use crate::request::Receipt;
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
 use codecs::remote_write::WrittenCounts;
 use std::path::{Path, PathBuf};

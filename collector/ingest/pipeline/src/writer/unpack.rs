@@ -3,10 +3,11 @@
 //! Each function asks its caller for memory before it allocates. The outer error is the caller's refusal; the inner one says
 //! that the entry cannot be decoded.
 
-use super::{DecodeError, replay_limits};
-use crate::admission::{Format, json_growth_bytes};
+use super::DecodeError;
+use crate::decoding::{json_growth_bytes, replay_limits};
 use crate::entry::{IngestEntry, SeriesNote};
 use crate::limits::REQUEST_BYTES_MAX;
+use crate::request::Format;
 use crate::store_queue::Pending;
 use bytes::Bytes;
 use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};

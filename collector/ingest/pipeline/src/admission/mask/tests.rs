@@ -1,8 +1,9 @@
 use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
-use crate::{IngestRequest, IngestSettings};
+use crate::{DropRuleError, IngestRequest, IngestSettings};
 use mask::Preset;
+use model::Signal;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::Path;
 use wal::Position;

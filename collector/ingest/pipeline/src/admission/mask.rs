@@ -8,11 +8,14 @@
 //!
 //! Start at [`TenantRules::apply`].
 
-use crate::admission::{Format, Ingest};
+use crate::admission::Ingest;
 use crate::entry::LeftOut;
 use crate::error::IngestError;
 use crate::ledger::{AccountView, Protocol, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
+use crate::mask_rules::{DropRule, MaskSettings, NamedRule};
+use crate::refused_requests::RefusedRequest;
+use crate::request::Format;
 use basics::{Reservation, TenantId, TenantName, Timestamp};
 use bytes::Bytes;
 use codecs::CodecError;
@@ -20,76 +23,14 @@ use codecs::deflate::{deflate, deflate_bytes};
 use codecs::inflate::Coding;
 use codecs::otlp::records::{RecordLimits, Validation};
 use filter::limits::SLICE_RECORDS;
-use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Slice};
+use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice};
 use mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
-use model::{Filter, Present, Signal, Telemetry};
+use model::Telemetry;
 use record_store::RecordColumns;
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
-
-/// The rules of all tenants.
-#[derive(Debug, Clone)]
-pub struct MaskSettings {
-    /// What is masked.
-    pub masks: Vec<NamedRule<MaskRule>>,
-    /// What is dropped. A record that several rules match counts for the first.
-    pub drops: Vec<NamedRule<DropRule>>,
-    /// The random key of the tags in masked labels. It is never written, so a tag tells nothing about its secret.
-    pub tag_key: RandomState,
-}
-
-/// A rule, with the name under which it is counted.
-#[derive(Debug, Clone)]
-pub struct NamedRule<R> {
-    /// Its name.
-    pub name: Arc<str>,
-    /// The tenants that it applies to; all when empty.
-    pub tenants: Vec<TenantName>,
-    /// The rule.
-    pub rule: R,
-}
-
-/// Drops the records that a query finds.
-#[derive(Debug, Clone)]
-pub struct DropRule {
-    signal: Signal,
-    filter: Filter,
-}
-
-/// Why a query cannot be a drop rule.
-#[derive(Debug, thiserror::Error)]
-pub enum DropRuleError {
-    /// It has an error.
-    #[error(transparent)]
-    Syntax(#[from] search_lang::SearchLangError),
-    /// It is too large.
-    #[error(transparent)]
-    Query(#[from] QueryError),
-    /// It has a time such as `-1h`.
-    #[error("relative times are not supported here, because they would be evaluated only at start-up")]
-    RelativeTime,
-    /// It is empty, or a query such as `*`.
-    #[error("the query would drop every record")]
-    MatchesAll,
-}
-
-impl DropRule {
-    /// Compiles a query without pipes.
-    pub fn new(signal: Signal, query: &str) -> Result<DropRule, DropRuleError> {
-        let parse = |seconds| search_lang::parse(query, Present { signal, ..Timestamp::from_seconds(seconds).into() });
-        let filter = parse(1_700_000_000)?;
-        if filter != parse(1_800_000_000)? {
-            return Err(DropRuleError::RelativeTime);
-        }
-        if constant_result(&filter) == Some(true) {
-            return Err(DropRuleError::MatchesAll);
-        }
-        CompiledFilter::compile(&filter)?;
-        Ok(DropRule { signal, filter })
-    }
-}
 
 /// The rules of one tenant and signal, of which there is at least one.
 pub(crate) struct TenantRules<'a> {
@@ -148,6 +89,13 @@ impl Ingest {
             .is_some_and(|rules| !rules.drops.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
     }
 
+    /// Records a refused request of this signal.
+    pub fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
+        let [path, agent, message] = [request.path, request.agent, request.message].map(|text| self.mask_text(text));
+        let request = RefusedRequest { path, agent, message, ..request };
+        self.ledger().refused_requests().note(tenant, request, self.log().clock.now());
+    }
+
     /// Masks a text that a sender chose, by the rules of all tenants.
     pub(crate) fn mask_text(&self, text: String) -> String {
         let rules: Vec<&MaskRule> =
@@ -191,7 +139,8 @@ impl TenantRules<'_> {
         reservation.shrink_to(masked_bytes);
 
         // The verdict is that on the request as it came, although markers may make a record longer.
-        let limits = RecordLimits { record_bytes_max: u64::MAX, ..crate::writer::replay_limits(self.ingest.signal()) };
+        let limits =
+            RecordLimits { record_bytes_max: u64::MAX, ..crate::decoding::replay_limits(self.ingest.signal()) };
         let masked_validation = self.ingest.validate(format, &message, &limits, received_at, reservation)?;
         assert_eq!(
             masked_validation.received as usize + ordinals.len(),
@@ -233,7 +182,7 @@ impl TenantRules<'_> {
         self.ingest.grow(reservation, held + validation.decoding_bytes + validation.head_bytes)?;
         let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
         self.ingest.complete(&mut decoded, self.tenant, received_at, validation.head_bytes);
-        let kept = crate::writer::kept_ordinals(validation.received - rejected_count(validation), ordinals);
+        let kept = crate::decoding::kept_ordinals(validation.received - rejected_count(validation), ordinals);
         let batches = record_store::batches_of(signal, decoded, received_at);
         let guard = QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone());
         let compile =
@@ -289,23 +238,6 @@ impl TenantRules<'_> {
                 Err(MaskError::TooLong) => bytes = limit_bytes.min(2 * bytes),
             }
         }
-    }
-}
-
-/// The result of a filter, if its operators alone make it the same for every record.
-fn constant_result(filter: &Filter) -> Option<bool> {
-    let combine = |filters: &[Filter], decisive: bool| {
-        let results: Vec<_> = filters.iter().map(constant_result).collect();
-        if results.contains(&Some(decisive)) { Some(decisive) } else { (!results.contains(&None)).then_some(!decisive) }
-    };
-    if let Filter::And(filters) = filter {
-        combine(filters, false)
-    } else if let Filter::Or(filters) = filter {
-        combine(filters, true)
-    } else if let Filter::Not(inner) = filter {
-        constant_result(inner).map(|result| !result)
-    } else {
-        (*filter == Filter::All).then_some(true)
     }
 }
 
