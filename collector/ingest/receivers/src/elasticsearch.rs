@@ -5,10 +5,10 @@
 
 mod handshake;
 
+use crate::headers::coding_of;
 use crate::limits::BULK_REASONS_MAX;
-use crate::otlp_http::coding_of;
-use crate::receiver::{ReceiverState, ReplyBody};
-use crate::refused_requests::with_message;
+use crate::reply::{ReplyBody, with_message};
+use crate::state::ReceiverState;
 use crate::translated::{Admitted, TranslationResult, is_all_rejected, refused, reply, with_rejections};
 use basics::Reservation;
 use bytes::Bytes;

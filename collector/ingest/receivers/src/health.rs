@@ -4,7 +4,7 @@
 //! and `/readyz` say whether the log accepts writes.
 
 use crate::otlp_grpc;
-use crate::receiver::ReplyBody;
+use crate::reply::ReplyBody;
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body::Body;

@@ -14,6 +14,8 @@
 
 mod body;
 mod elasticsearch;
+mod error;
+mod headers;
 mod health;
 mod limits;
 mod loki_push;
@@ -24,14 +26,18 @@ mod otlp_http;
 mod receiver;
 mod refused_requests;
 mod remote_write;
+mod reply;
 mod retry_hint;
+mod scrape;
+mod state;
 mod syslog;
 mod translated;
 mod zipkin;
 
-pub use receiver::{Receiver, ReplyBody, is_sending_path, refuse};
+pub use receiver::{Receiver, is_sending_path, refuse};
+pub use reply::ReplyBody;
+pub use scrape::SubmitError;
 pub use syslog::{SyslogListener, SyslogSettings, SyslogTransport};
-pub use translated::SubmitError;
 
 #[cfg(test)]
 mod tests;

@@ -2,8 +2,9 @@
 //!
 //! A body has one content coding. For protobuf it is Snappy's block format, unless a header names another.
 
-use crate::otlp_http::coding_of;
-use crate::receiver::{ReceiverState, ReplyBody};
+use crate::headers::coding_of;
+use crate::reply::ReplyBody;
+use crate::state::ReceiverState;
 use crate::translated::{media_type, only_post, text_outcome};
 use bytes::Bytes;
 use codecs::inflate::Coding;

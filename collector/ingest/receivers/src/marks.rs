@@ -2,9 +2,10 @@
 //! `mark`. It is stored, searched and expired like any other, and drawn on every chart.
 
 use crate::body::{self, ReservedBody};
+use crate::error::ReceiveError;
 use crate::limits::MARK_BYTES_MAX;
-use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
-use crate::refused_requests::{with_message, with_reason};
+use crate::reply::{ReplyBody, with_message, with_reason};
+use crate::state::ReceiverState;
 use basics::{ErrorClass, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;

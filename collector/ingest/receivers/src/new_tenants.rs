@@ -4,8 +4,8 @@
 //! that may block. The others wait their turn with a deadline, while requests of known tenants proceed. Ids are never
 //! reused, and a credential that may act for any tenant could use them all up, so each credential has an hourly limit.
 
+use crate::error::ReceiveError;
 use crate::limits::{NEW_TENANT_WAIT, NEW_TENANTS_PER_HOUR_MAX};
-use crate::receiver::ReceiveError;
 use basics::{TenantId, error_chain};
 use parking_lot::Mutex;
 use pipeline::TenantDirectory;

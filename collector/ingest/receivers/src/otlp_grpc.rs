@@ -4,8 +4,9 @@
 //! table of retryable codes, and carry a retry hint exactly when a retry can help.
 
 use crate::body::{self, CountedBody};
-use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
-use crate::refused_requests::{with_message, with_reason};
+use crate::error::ReceiveError;
+use crate::reply::{ReplyBody, with_message, with_reason};
+use crate::state::ReceiverState;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use basics::ErrorClass;

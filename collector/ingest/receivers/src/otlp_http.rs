@@ -4,15 +4,14 @@
 //! the request names none (OTLP specification, "OTLP/HTTP Response").
 
 use crate::body::{self, BodyError, CountedBody};
-use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
-use crate::refused_requests::{with_message, with_reason};
+use crate::error::ReceiveError;
+use crate::headers::{coding_of, content_length};
+use crate::reply::{ReplyBody, with_message, with_reason};
+use crate::state::ReceiverState;
 use basics::ErrorClass;
 use bytes::Bytes;
-use codecs::inflate::Coding;
 use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
-use http::header::{
-    ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER, USER_AGENT, WWW_AUTHENTICATE,
-};
+use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER, USER_AGENT, WWW_AUTHENTICATE};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Full};
@@ -161,20 +160,6 @@ fn format_of(headers: &HeaderMap) -> Option<Format> {
     } else {
         None
     }
-}
-
-/// The content coding of the body; `None` if it is unknown or there are several.
-pub(crate) fn coding_of(headers: &HeaderMap) -> Option<Coding> {
-    let mut values = headers.get_all(CONTENT_ENCODING).iter();
-    let coding = match values.next() {
-        None => Coding::Identity,
-        Some(value) => Coding::parse(value.to_str().ok()?.trim())?,
-    };
-    values.next().is_none().then_some(coding)
-}
-
-pub(crate) fn content_length(headers: &HeaderMap) -> Option<u64> {
-    headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
 fn success(signal: Telemetry, format: Format, receipt: &Receipt) -> Response<ReplyBody> {

@@ -3,63 +3,15 @@
 //! A protocol handler puts its reason into the extensions of its response, where [`Receiver::handle`] finds it. The
 //! handlers therefore need not know the sender.
 
-use crate::body::BodyError;
-use crate::receiver::{ReceiveError, Receiver, ReplyBody};
-use basics::{ErrorClass, TenantName};
+use crate::receiver::Receiver;
+use crate::reply::{Reason, RefusalMessage, ReplyBody};
+use basics::TenantName;
 use http::header::{HeaderValue, USER_AGENT};
 use http::request::Parts;
 use http::{Extensions, HeaderMap, Method, Response, StatusCode, Uri};
 use pipeline::{RefuseReason, RefusedRequest};
-use service::{Caller, CollectError, ConnectionInfo};
+use service::{Caller, ConnectionInfo};
 use std::net::IpAddr;
-
-/// The message that the sender got.
-#[derive(Clone)]
-struct RefusalMessage(String);
-
-/// The reason, when it is more specific than the status.
-#[derive(Clone)]
-struct Reason(&'static str);
-
-/// Marks a response as a refusal.
-pub(crate) fn with_message(mut reply: Response<ReplyBody>, message: &str) -> Response<ReplyBody> {
-    reply.extensions_mut().insert(RefusalMessage(message.to_owned()));
-    reply
-}
-
-/// Attaches the reason for a refusal to its response.
-pub(crate) fn with_reason(mut reply: Response<ReplyBody>, reason: &'static str) -> Response<ReplyBody> {
-    reply.extensions_mut().insert(Reason(reason));
-    reply
-}
-
-/// The ledger's reason for a body that was not read to its end.
-pub(crate) fn reason_of(error: &BodyError) -> RefuseReason {
-    match error {
-        BodyError::Collect(CollectError::TooLarge { .. }) => RefuseReason::TooLarge,
-        BodyError::Collect(CollectError::Memory { .. }) => RefuseReason::Memory,
-        BodyError::Collect(CollectError::Incomplete(_)) => RefuseReason::Incomplete,
-        BodyError::Malformed(_) => RefuseReason::Malformed,
-        BodyError::Wire(error) if error.class() == ErrorClass::TooLarge => RefuseReason::TooLarge,
-        BodyError::Wire(_) => RefuseReason::Malformed,
-    }
-}
-
-impl ReceiveError {
-    /// The name of the reason; the ledger's name, if it has one.
-    pub(crate) fn reason(&self) -> &'static str {
-        match self {
-            ReceiveError::Body(error) => reason_of(error).name(),
-            ReceiveError::Ingest(error) => error.refuse_reason().name(),
-            ReceiveError::Coding => RefuseReason::Unsupported.name(),
-            ReceiveError::NotAllowed => RefuseReason::Forbidden.name(),
-            ReceiveError::Tenant(_) | ReceiveError::NewTenantsWait | ReceiveError::TooManyNewTenants { .. } => {
-                "new_tenant"
-            }
-            ReceiveError::Unconfirmed => "internal",
-        }
-    }
-}
 
 /// Where a request came from and where it went, kept while it is answered.
 pub(crate) struct Sender {
@@ -101,7 +53,7 @@ impl Sender {
 impl Receiver {
     /// Builds the response to a request that the server itself refused, and records the request.
     pub fn refuse(&self, refusal: &service::Refusal, request: &Parts) -> Response<service::ResponseBody> {
-        let is_grpc = crate::receiver::is_grpc(&request.headers);
+        let is_grpc = crate::headers::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, refusal.name(), refusal.to_string());
         crate::receiver::refuse(refusal, request)
@@ -109,7 +61,7 @@ impl Receiver {
 
     /// Records an OTLP request that was sent to the wrong port; `message` is what its sender was told.
     pub fn note_wrong_port(&self, request: &Parts, message: &str) {
-        let is_grpc = crate::receiver::is_grpc(&request.headers);
+        let is_grpc = crate::headers::is_grpc(&request.headers);
         let sender = Sender::of((&request.method, &request.uri), &request.headers, &request.extensions, is_grpc);
         self.note(sender, "wrong_port", message.to_owned());
     }

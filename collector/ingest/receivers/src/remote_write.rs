@@ -4,7 +4,9 @@
 //! in OTLP, is therefore 503 here: by default Prometheus drops a request that is answered with 429.
 
 use crate::body::{self, CountedBody};
-use crate::receiver::{ReceiveError, ReceiverState, ReplyBody};
+use crate::error::ReceiveError;
+use crate::reply::ReplyBody;
+use crate::state::ReceiverState;
 use crate::translated::{empty_reply, refused, text_failure};
 use bytes::Bytes;
 use codecs::inflate::Coding;

@@ -14,10 +14,11 @@
 mod tcp;
 mod udp;
 
+use crate::error::ReceiveError;
 use crate::limits::{
     ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SYSLOG_BATCH_BYTES, SYSLOG_LINGER, SYSLOG_SHARE_OF_BUDGET, UDP_BUFFER_BYTES,
 };
-use crate::receiver::{ReceiveError, Receiver};
+use crate::receiver::Receiver;
 use crate::translated::{Translated, translate_within};
 use basics::{MemoryBudget, Reservation, TenantId, TenantName, Timestamp};
 use codecs::syslog::{MessageBatch, SenderZone, SenderZones};

@@ -9,14 +9,15 @@
 //! Start at [`ReceiverState::receive`].
 
 use crate::body::{self, BodyError, CountedBody, ReservedBody, off_the_loop};
+use crate::error::ReceiveError;
+use crate::headers::content_length;
 use crate::limits::{
     ATTEMPT_PAUSE_MAX, ATTEMPT_PAUSE_MIN, SENDER_WAIT, TRANSLATION_GROWTH, TRANSLATION_QUARTERS,
     TRANSLATION_SHARE_OF_BUDGET, TRANSLATION_SPARE_BYTES,
 };
-use crate::otlp_http::content_length;
-use crate::receiver::{ReceiveError, Receiver, ReceiverState, ReplyBody};
-use crate::refused_requests::{with_message, with_reason};
-use basics::{ErrorClass, MemoryBudget, Reservation, TenantId};
+use crate::reply::{ReplyBody, with_message, with_reason};
+use crate::state::ReceiverState;
+use basics::{ErrorClass, Reservation, TenantId};
 use bytes::Bytes;
 use codecs::CodecError;
 use codecs::inflate::Coding;
@@ -65,35 +66,6 @@ pub(crate) struct Admitted<T> {
     pub(crate) receipt: Receipt,
     /// Covers [`TranslationResult::response_bytes`].
     pub(crate) response_memory: Reservation,
-}
-
-/// Why a scrape was not stored.
-#[derive(Debug, thiserror::Error)]
-#[error("{}", .0.message())]
-pub struct SubmitError(ReceiveError);
-
-impl Receiver {
-    /// The memory that all ingestion shares.
-    pub fn budget(&self) -> &MemoryBudget {
-        self.shared.ingest(Telemetry::Metrics).budget()
-    }
-
-    /// Admits samples in the format of remote write 1.0 as a scrape of the caller's, and waits out an overload for up to
-    /// `within`. The reservation covers the message.
-    ///
-    /// # Errors
-    /// When none of the samples is stored.
-    pub async fn submit_scrape(
-        &self,
-        caller: &Caller,
-        (message, reservation): (Bytes, Reservation),
-        within: Duration,
-    ) -> Result<Receipt, SubmitError> {
-        let (caller, tenant) =
-            self.shared.sender_of(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
-        let request = Translated { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
-        self.shared.admit_within(&request, (&caller, tenant), within).await.map_err(SubmitError)
-    }
 }
 
 impl ReceiverState {

@@ -1,7 +1,8 @@
 //! Zipkin's API for reporters: `POST /api/v2/spans`, answered with 202.
 
-use crate::otlp_http::coding_of;
-use crate::receiver::{ReceiverState, ReplyBody};
+use crate::headers::coding_of;
+use crate::reply::ReplyBody;
+use crate::state::ReceiverState;
 use crate::translated::{media_type, only_post, text_failure, text_outcome};
 use bytes::Bytes;
 use codecs::zipkin;

@@ -3,7 +3,7 @@
 //! Templates, pipelines and policies have no effect here. Every one is said to exist, so that shippers do not upload theirs.
 
 use super::{failure, json_reply};
-use crate::receiver::ReplyBody;
+use crate::reply::ReplyBody;
 use http::{Method, Response, StatusCode};
 use serde_json::json;
 
