@@ -1,7 +1,6 @@
 //! The life cycle of one alert.
 
-use crate::rule::AlertRule;
-use crate::template::url_query;
+use crate::url::url_query;
 use model::LabelSet;
 use std::time::Duration;
 
@@ -121,21 +120,21 @@ impl Alert {
         !matches!(self.state, AlertState::Resolved { .. })
     }
 
-    /// Notes that its series is present now.
-    pub(crate) fn see(&mut self, rule: &AlertRule, now_ms: i64) {
+    /// Notes that its series is present now. It fires once it has been active for `hold`.
+    pub(crate) fn see(&mut self, hold: Duration, now_ms: i64) {
         self.missing_ms = None;
         let held = now_ms.saturating_sub(self.active_ms);
-        if self.state == AlertState::Pending && held >= millis(rule.hold) {
+        if self.state == AlertState::Pending && held >= millis(hold) {
             self.state = AlertState::Firing;
             self.fired_ms = Some(now_ms);
         }
     }
 
     /// Notes that late records have shown a pending alert to be active since an earlier time.
-    pub(crate) fn backdate(&mut self, rule: &AlertRule, active_ms: i64, now_ms: i64) {
+    pub(crate) fn backdate(&mut self, hold: Duration, active_ms: i64, now_ms: i64) {
         if self.state == AlertState::Pending {
             self.active_ms = self.active_ms.min(active_ms);
-            self.see(rule, now_ms);
+            self.see(hold, now_ms);
         }
     }
 
@@ -146,12 +145,12 @@ impl Alert {
     }
 
     /// Notes that its series is missing. False when the alert may be forgotten at once.
-    pub(crate) fn miss(&mut self, rule: &AlertRule, now_ms: i64) -> bool {
+    pub(crate) fn miss(&mut self, keep_firing: Duration, now_ms: i64) -> bool {
         match self.state {
             AlertState::Pending => false,
             AlertState::Firing => {
                 let since = *self.missing_ms.get_or_insert(now_ms);
-                if now_ms.saturating_sub(since) >= millis(rule.keep_firing) {
+                if now_ms.saturating_sub(since) >= millis(keep_firing) {
                     self.state = AlertState::Resolved { at_ms: now_ms };
                 }
                 true

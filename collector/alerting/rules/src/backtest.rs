@@ -14,10 +14,11 @@ mod source;
 
 use crate::alert::{AlertState, millis};
 use crate::file::RuleFile;
-use crate::group::{Group, History, Querier, with};
+use crate::group::{Group, History, with};
 use crate::limits::BACKTEST_UNMATCHED_MAX;
 use crate::limits::{BACKTEST_ALERTS_BYTES_MAX, BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
+use crate::querier::Querier;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::template::Expander;
 use model::{LabelSet, QueryWatch};
@@ -246,7 +247,8 @@ impl Run<'_> {
                 return Ok(Err(format!("two series produce the same alert: {:?}", point.labels)));
             }
         }
-        let values = seen.iter().map(|(labels, point)| (labels.clone(), (crate::group::number_of(point), Vec::new())));
+        let values =
+            seen.iter().map(|(labels, point)| (labels.clone(), (crate::querier::number_of(point), Vec::new())));
         self.history.update(self.alert, values.collect(), now_ms);
         self.history.alerts.retain(|_, alert| alert.is_active());
         for (_, past) in self.open.extract_if(.., |labels, _| !self.history.alerts.contains_key(labels)) {

@@ -364,7 +364,11 @@ fn search_of(rule: &Node, text: &Node, kind: &RuleKind, interval: Duration) -> R
     if retention.is_some_and(|retention| retention > WINDOW_MAX) {
         return Err(at("group_retention").error("group_retention: expected at most 31d"));
     }
-    if search.needs_silent_groups(kind) {
+    let needs_silent_groups = match kind {
+        RuleKind::Alert(_) => search.alerts_on_silent_groups(),
+        RuleKind::Record(_) => search.records_silent_groups(),
+    };
+    if needs_silent_groups {
         search.group_retention = retention.unwrap_or(GROUP_RETENTION_DEFAULT);
     }
     Ok(search)

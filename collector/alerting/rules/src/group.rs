@@ -4,12 +4,13 @@ use crate::alert::{Alert, AlertState, RESEND_INTERVAL, millis};
 use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
+use crate::querier::{Querier, number_of, points_of};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
-use crate::search::{KnownGroups, LateAlerts, Records, Schedule, Search, Sequences};
+use crate::search::{KnownGroups, LateAlerts, Schedule, Search, Sequences};
 use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
-use promql::{Point, PromqlError, Query, QueryOutput, Steps, Value};
+use promql::{Point, Steps};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -22,38 +23,6 @@ const AWAY_MAX_MS: i64 = 3_600_000;
 /// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
 /// intervals if that is shorter.
 const GRACE_MAX: Duration = Duration::from_secs(120);
-
-/// Answers queries.
-pub trait Querier {
-    /// The value of a query at a time in milliseconds.
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError>;
-
-    /// A clock that never goes back, for the time limit of templates.
-    fn monotonic(&self) -> Duration;
-
-    /// Lets other queries run if it is their turn.
-    ///
-    /// # Errors
-    /// Why templates must end before their own time limit.
-    fn check_limits(&self) -> Result<(), String> {
-        Ok(())
-    }
-
-    /// The log records and spans. Where there are none, as in a unit test, every search has no rows.
-    fn records(&self) -> Option<&dyn Records> {
-        None
-    }
-
-    /// Whether some receiver is failing to accept its alerts.
-    fn is_receiver_behind(&self) -> bool {
-        false
-    }
-
-    /// How often a firing alert is resent. Only a test of the whole process shortens it.
-    fn resend_interval(&self) -> Duration {
-        RESEND_INTERVAL
-    }
-}
 
 /// Rules that share an interval.
 #[derive(Debug, Clone)]
@@ -299,18 +268,6 @@ impl Group {
     }
 }
 
-pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, String> {
-    Ok(match result.value {
-        Value::Vector(points) => points,
-        Value::Scalar { time_ms, value } => {
-            vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
-        }
-        Value::Text { .. } | Value::Matrix(_) => {
-            return Err("the query must return a scalar or an instant vector".to_owned());
-        }
-    })
-}
-
 fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, String> {
     let Some(records) = querier.records() else { return Ok(Vec::new()) };
     let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
@@ -330,11 +287,6 @@ fn recorded(histogram: &Arc<NativeHistogram>) -> Arc<NativeHistogram> {
         Arc::make_mut(&mut histogram).reduce_buckets(HISTOGRAM_BUCKETS_MAX);
     }
     histogram
-}
-
-/// The `$value` of a series; for a histogram, the number of its observations.
-pub(crate) fn number_of(point: &Point) -> f64 {
-    point.histogram.as_ref().map_or(point.value, |histogram| histogram.count)
 }
 
 impl History {
@@ -382,7 +334,7 @@ impl History {
                 alert.sent_ms = alert.fired_ms.and(alert.sent_ms.or(Some(now_ms)));
                 return true;
             }
-            alert.miss(rule, now_ms)
+            alert.miss(rule.keep_firing, now_ms)
         });
         for (labels, (value, annotations)) in seen {
             let known = self.alerts.remove(&labels).filter(Alert::is_active);
@@ -399,7 +351,7 @@ impl History {
                 sent_ms: None,
             });
             (alert.value, alert.annotations) = (value, annotations);
-            alert.see(rule, now_ms);
+            alert.see(rule.hold, now_ms);
             self.alerts.insert(labels, alert);
         }
     }
@@ -513,7 +465,7 @@ impl RuleState {
                 }
                 self.history.update(rule, seen, now_ms);
                 for (labels, active_ms) in ongoing {
-                    self.history.alerts.entry(labels).and_modify(|alert| alert.backdate(rule, active_ms, now_ms));
+                    self.history.alerts.entry(labels).and_modify(|alert| alert.backdate(rule.hold, active_ms, now_ms));
                 }
                 for (labels, earliest_ms) in late {
                     self.history.alerts.entry(labels).and_modify(|alert| alert.fire_late(earliest_ms, now_ms));

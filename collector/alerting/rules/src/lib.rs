@@ -13,8 +13,10 @@
 mod file;
 mod log_metric;
 mod notation;
+mod querier;
 mod rule;
 mod search;
+mod url;
 
 mod alert;
 mod group;
@@ -32,12 +34,14 @@ mod unit_test;
 pub use alert::{Alert, AlertState, RESEND_INTERVAL, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
-pub use group::{Evaluated, Group, GroupView, Querier, RuleView};
+pub use group::{Evaluated, Group, GroupView, RuleView};
 pub use limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 pub use log_metric::LogMetric;
 pub use missing::MissingCollectors;
+pub use querier::Querier;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
 pub use search::{Arrivals, Curves, GroupTexts, Records, Search, SearchRequest, Sequences, Table, TableCell};
-pub use template::{External, Notification, Template, TemplateError, strip_markup, url_query};
+pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};
+pub use url::url_query;

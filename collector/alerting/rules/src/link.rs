@@ -2,7 +2,7 @@
 
 use crate::alert::{Alert, AlertState, millis};
 use crate::rule::RuleQuery;
-use crate::template::url_query;
+use crate::url::url_query;
 use basics::Timestamp;
 use model::Signal;
 

@@ -15,7 +15,8 @@ mod saved;
 
 use crate::alert::{Alert, AlertState};
 use crate::file::{RuleFile, UNREADABLE_GROUP};
-use crate::group::{Evaluated, Group, GroupView, LendSink, Querier, RuleState};
+use crate::group::{Evaluated, Group, GroupView, LendSink, RuleState};
+use crate::querier::Querier;
 use crate::rule::RuleKind;
 use crate::template::External;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -11,11 +11,11 @@ mod functions;
 mod humanize;
 mod notification;
 
-use crate::group::Querier;
 use crate::limits::{
     EXPANSION_BYTES_MAX, QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX,
     TEXT_BYTES_MAX,
 };
+use crate::querier::Querier;
 use go_template::{Dialect, Program, Runtime, Settings, Struct, Value};
 use model::{InterruptibleRegex, LabelSet};
 use std::collections::BTreeMap;
@@ -201,11 +201,6 @@ impl Runtime for Expander<'_> {
         let labels = samples.iter().filter_map(|sample| sample.field("Labels"));
         result.weight() + labels.map(|labels| size_of::<Struct>() + labels.weight()).sum::<usize>()
     }
-}
-
-/// Escapes a text for the query of a URL.
-pub fn url_query(text: &str) -> Result<String, String> {
-    go_template::url_query(text, TEXT_BYTES_MAX)
 }
 
 fn labels_value(labels: &LabelSet) -> Value {

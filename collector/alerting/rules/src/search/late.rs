@@ -9,9 +9,9 @@
 
 use super::{Arrivals, Records, Search, SearchRequest, Sequences, Table, count_by, is_of_one_row};
 use crate::alert::millis;
-use crate::group::Querier;
 use crate::limits::{BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
 use crate::limits::{LATE_PERIODS_MAX, LATE_SHARE_OF_WINDOW, LATE_STREAKS_MAX, LATE_TIME_MAX};
+use crate::querier::Querier;
 use basics::Timestamp;
 use model::{Field, LabelSet, Pipe, SortKey, StatGroup, TimeRange, TimeStep};
 use promql::Point;

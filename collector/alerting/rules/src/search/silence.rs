@@ -9,7 +9,6 @@ use super::{
 };
 use crate::alert::millis;
 use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
-use crate::rule::RuleKind;
 use model::{Comparison, Field, Filter, LabelSet, Literal, Pipe, TextTarget, TimeRange};
 use std::collections::BTreeMap;
 
@@ -99,13 +98,14 @@ impl Search {
         columns.iter().filter(|(_, role)| matches!(role, Role::Label(_))).map(text).collect()
     }
 
-    /// Whether rows for silent groups would change the result of a rule of this kind.
-    pub(crate) fn needs_silent_groups(&self, kind: &RuleKind) -> bool {
-        self.at_zero.has_groups
-            && match kind {
-                RuleKind::Alert(_) => self.looks_for_silence(),
-                RuleKind::Record(_) => self.at_zero.may_pass && self.is_count(),
-            }
+    /// Whether rows for silent groups would change the result of an alerting rule.
+    pub(crate) fn alerts_on_silent_groups(&self) -> bool {
+        self.at_zero.has_groups && self.looks_for_silence()
+    }
+
+    /// Whether rows for silent groups would change the result of a recording rule.
+    pub(crate) fn records_silent_groups(&self) -> bool {
+        self.at_zero.has_groups && self.at_zero.may_pass && self.is_count()
     }
 }
 

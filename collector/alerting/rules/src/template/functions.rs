@@ -1,8 +1,9 @@
 //! The functions that Prometheus adds to templates. `tmpl` runs a template, so the engine provides it.
 
-use super::{Expander, humanize, labels_value, notification, url_query};
-use crate::group::{number_of, points_of};
+use super::{Expander, humanize, labels_value, notification};
 use crate::limits::{EXPANSION_QUERIES_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
+use crate::querier::{number_of, points_of};
+use crate::url::url_query;
 use core::net::IpAddr;
 use go_template::limits::DEPTH_MAX;
 use go_template::{Struct, TextBuffer, Value, wrong_count};

@@ -5,8 +5,8 @@
 
 use super::{Expander, External, Template, labels_value};
 use crate::alert::{Alert, AlertState};
-use crate::group::Querier;
 use crate::limits::REASON_CHARS_MAX;
+use crate::querier::Querier;
 use basics::Timestamp;
 use go_template::Value;
 use model::LabelSet;

@@ -1,6 +1,6 @@
 //! The series of one unit test, in memory: its input, and what its rules record.
 
-use crate::group::Querier;
+use crate::querier::Querier;
 use model::{Exemplar, FoundSeries, LabelSet, QueryWatch, Sample, SampleValue, Samples, SeriesError};
 use model::{SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
 use promql::notation::Item;
