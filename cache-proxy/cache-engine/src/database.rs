@@ -4,19 +4,21 @@
 //! - an expired key or field appears in no reply: any access removes it;
 //! - an empty collection does not exist;
 //! - a key's size is charged to [`EngineContext::charge`] whenever it changes;
-//! - every change of a key is recorded in the [`journal`], if it is durable or may be undone.
+//! - every change of a key is recorded in the [`journal`](crate::journal), if it is durable or may be undone.
 //!
 //! Start at [`Database::read`] and [`Database::edit`].
 
 mod rewrite;
 
+use crate::changes::write_text;
 use crate::context::{Class, EngineContext};
 use crate::database_id::DatabaseId;
 use crate::defragment::{Defragmenter, Remaining};
 use crate::error::CommandError;
+use crate::journal::Undo;
 use crate::journal::record::{Key, Record};
-use crate::journal::{self, Recorded, Recorder, Undo};
 use crate::limits::{CLAIM_BYTES_MAX, NEVER, SWEPT_FIELDS};
+use crate::recorder::{Recorded, Recorder};
 use crate::table::Table;
 use crate::value::{Hash, Kind, Value};
 use crate::weight::{Weigh, allocated};
@@ -192,7 +194,7 @@ impl Database {
     }
 
     /// Changes the value of a key. A collection that is empty afterwards is gone.
-    pub(crate) fn edit<K: Recorded, R>(
+    pub(crate) fn edit<K: Kind + Recorded, R>(
         &mut self,
         ctx: &mut EngineContext,
         key: &[u8],
@@ -213,7 +215,7 @@ impl Database {
         self.edit_at(ctx, (place, key), work)
     }
 
-    fn edit_at<K: Recorded, R>(
+    fn edit_at<K: Kind + Recorded, R>(
         &mut self,
         ctx: &mut EngineContext,
         (place, key): (u32, &[u8]),
@@ -242,15 +244,13 @@ impl Database {
     pub(crate) fn write_text(&mut self, ctx: &mut EngineContext, key: &[u8], begin: usize, part: &[u8]) -> usize {
         let Some(size) = self.peek(ctx, key).map(|entry| entry.value.size()) else {
             let mut text = Vec::new();
-            journal::write_text(&mut text, &mut Recorder::default(), begin, part);
+            write_text(&mut text, &mut Recorder::default(), begin, part);
             self.add(ctx, key, Value::Text(text), NEVER);
             return begin + part.len();
         };
         let logged = ctx.is_logged(self.id, key).then_some(size);
         let mut recorder = ctx.journal.begin_edit(self.id, key, logged);
-        self.change(ctx, key, |value| {
-            Vec::of_mut(value).map(|text| journal::write_text(text, &mut recorder, begin, part))
-        });
+        self.change(ctx, key, |value| Vec::of_mut(value).map(|text| write_text(text, &mut recorder, begin, part)));
         ctx.journal.end_edit(self.id, key, recorder);
         size.max(begin + part.len())
     }

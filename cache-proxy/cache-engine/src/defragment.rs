@@ -16,7 +16,6 @@
 //! Start at [`Defragmenter`].
 
 use crate::limits::{DEFRAGMENT_STEP_EFFORT, FRAGMENTED_BYTES_MIN};
-use crate::value::Kind;
 use crate::weight::allocated;
 use hashbrown::HashTable;
 use std::collections::VecDeque;
@@ -160,20 +159,6 @@ impl Allocation for Box<[u8]> {
 
     fn moved(&mut self) -> Self {
         self.clone()
-    }
-}
-
-impl<K: Kind> Allocation for Box<K> {
-    fn bytes(&self) -> usize {
-        size_of::<K>()
-    }
-
-    fn address(&self) -> usize {
-        std::ptr::from_ref::<K>(self).addr()
-    }
-
-    fn moved(&mut self) -> Self {
-        Box::new(std::mem::replace(self, K::fresh(0)))
     }
 }
 

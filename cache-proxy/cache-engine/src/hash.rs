@@ -6,10 +6,11 @@
 //!
 //! [`Database`](crate::database::Database) removes expired fields before a command sees the hash.
 
+use crate::changes::write_outcome;
 use crate::defragment::{Defragmenter, Remaining};
-use crate::journal::record::{put_bytes, take_array, take_bytes};
-use crate::journal::{Recorded, Recorder, write_outcome};
+use crate::encoding::{put_bytes, take_array, take_bytes};
 use crate::limits::NEVER;
+use crate::recorder::{Recorded, Recorder};
 use crate::table::Table;
 use crate::weight::allocated;
 use std::collections::{BTreeMap, BTreeSet};
@@ -169,6 +170,10 @@ impl Recorded for Hash {
             self.set_time(field, NEVER);
         }
         Some(())
+    }
+
+    fn begin_copy(&mut self) -> Self {
+        Hash::new(0)
     }
 
     fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {

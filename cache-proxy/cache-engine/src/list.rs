@@ -6,8 +6,8 @@
 //! A long list is copied into the log as blanks, which later pieces fill in. Changes meanwhile apply to blanks as well.
 
 use crate::defragment::{Defragmenter, Remaining};
-use crate::journal::record::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
-use crate::journal::{Recorded, Recorder};
+use crate::encoding::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
+use crate::recorder::{Recorded, Recorder};
 use crate::weight::allocated;
 use std::collections::VecDeque;
 use std::ops::Range;

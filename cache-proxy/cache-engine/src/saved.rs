@@ -2,7 +2,7 @@
 //!
 //! docs/formats/cache-entry.md describes it.
 
-use crate::journal::record::{put_bytes as put, take_bytes as take};
+use crate::encoding::{put_bytes as put, take_bytes as take};
 use crate::limits::NEVER;
 use crate::sorted_set::SortedSet;
 use crate::stream::Stream;
@@ -73,7 +73,7 @@ pub(crate) fn decode(state: &[u8], seed: u64) -> Option<(Value, u64)> {
                 let field = take(rest)?;
                 hash.insert(field, take(rest)?.into());
                 if *kind == HASH_WITH_TIMES {
-                    hash.set_time(field, u64::from_le_bytes(crate::journal::record::take_array(rest)?));
+                    hash.set_time(field, u64::from_le_bytes(crate::encoding::take_array(rest)?));
                 }
             }
             hash.wrap()

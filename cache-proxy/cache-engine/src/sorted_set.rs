@@ -5,8 +5,9 @@
 //!
 //! Always true: `order` holds each place of `members` once, by score and then by the bytes of the member.
 
+use crate::changes::read_outcome;
 use crate::defragment::{Defragmenter, Remaining};
-use crate::journal::Recorder;
+use crate::recorder::{Recorded, Recorder};
 use crate::table::Table;
 use std::cmp::Ordering;
 
@@ -189,6 +190,28 @@ impl SortedSet {
 /// The order of members: by score, then by their bytes. Minus zero is zero.
 fn compare(score: f64, member: &[u8], other_score: f64, other: &[u8]) -> Ordering {
     score.partial_cmp(&other_score).unwrap_or(Ordering::Equal).then_with(|| member.cmp(other))
+}
+
+impl Recorded for SortedSet {
+    fn recorder(&mut self) -> &mut Recorder {
+        self.members_recorder()
+    }
+
+    fn apply(&mut self, changes: &mut &[u8]) -> Option<()> {
+        match read_outcome(changes)? {
+            (member, Some(score)) => self.insert(member, score),
+            (member, None) => self.remove(member),
+        };
+        Some(())
+    }
+
+    fn begin_copy(&mut self) -> Self {
+        SortedSet::new(0)
+    }
+
+    fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
+        self.members().write_piece(cursor, bytes_max, out)
+    }
 }
 
 #[cfg(test)]

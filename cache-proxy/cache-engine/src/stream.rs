@@ -12,7 +12,7 @@ mod group;
 mod id;
 
 use crate::defragment::{Defragmenter, Remaining};
-use crate::journal::Recorder;
+use crate::recorder::Recorder;
 pub(crate) use change::StreamChange;
 pub(crate) use entries::{Entries, Entry, Fields};
 pub(crate) use group::{Activity, CONSUMER_BYTES, Delivery, GROUP_BYTES, Group, Name, PENDING_BYTES, Position};

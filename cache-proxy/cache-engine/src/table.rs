@@ -7,8 +7,9 @@
 //! - a scan sees every entry that exists from its start to its end;
 //! - `payload_bytes` is the total weight of keys and values.
 
+use crate::changes::{Element, note_insert, note_remove, read_outcome, write_outcome};
 use crate::defragment::{Defragmenter, Remaining};
-use crate::journal::{self, Element, Recorder};
+use crate::recorder::{Recorded, Recorder};
 use crate::weight::{Weigh, allocated};
 use fastrand::Rng;
 use hashbrown::HashTable;
@@ -328,14 +329,14 @@ impl<V: Element> Table<V> {
 
     /// Adds a key that is not there, and returns its place.
     pub(crate) fn insert_new(&mut self, key: &[u8], value: V) -> u32 {
-        journal::note_insert(&mut self.recorder, key, &value, None);
+        note_insert(&mut self.recorder, key, &value, None);
         self.attach(key, value)
     }
 
     /// Sets the value at a place and returns the one before.
     pub(crate) fn replace_at(&mut self, place: u32, new: V) -> Option<V> {
         let Slot::Used { key, value } = self.slots.get_mut(place as usize)? else { return None };
-        journal::note_insert(&mut self.recorder, key, &new, Some(value));
+        note_insert(&mut self.recorder, key, &new, Some(value));
         self.payload_bytes = self.payload_bytes - value.weight() + new.weight();
         Some(std::mem::replace(value, new))
     }
@@ -347,8 +348,51 @@ impl<V: Element> Table<V> {
 
     pub(crate) fn remove_at(&mut self, place: u32) -> Option<(Box<[u8]>, V)> {
         let (key, value) = self.detach(place)?;
-        journal::note_remove(&mut self.recorder, &key, &value);
+        note_remove(&mut self.recorder, &key, &value);
         Some((key, value))
+    }
+}
+
+impl<V: Element> Table<V> {
+    /// See [`Recorded::apply`].
+    pub(crate) fn apply_change(&mut self, changes: &mut &[u8]) -> Option<()> {
+        match read_outcome(changes)? {
+            (name, Some(element)) => drop(self.insert(name, element)),
+            (name, None) => {
+                self.remove(name);
+                self.pack();
+            }
+        }
+        Some(())
+    }
+
+    /// See [`Recorded::copy_piece`].
+    pub(crate) fn write_piece(&self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
+        let (end, mut cursor) = (out.len().saturating_add(bytes_max), u64::try_from(cursor).ok()?);
+        loop {
+            cursor = self.scan(cursor, 1, &mut |name, element| write_outcome(out, name, Some(element)));
+            if cursor == 0 || out.len() >= end {
+                return (cursor != 0).then_some(cursor.into());
+            }
+        }
+    }
+}
+
+impl<V: Element> Recorded for Table<V> {
+    fn recorder(&mut self) -> &mut Recorder {
+        &mut self.recorder
+    }
+
+    fn apply(&mut self, changes: &mut &[u8]) -> Option<()> {
+        self.apply_change(changes)
+    }
+
+    fn begin_copy(&mut self) -> Self {
+        Table::new(0)
+    }
+
+    fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
+        self.write_piece(cursor, bytes_max, out)
     }
 }
 

@@ -241,3 +241,18 @@ impl Kind for Vec<u8> {
         false
     }
 }
+
+// The trait must not be imported: on a box, its `bytes` would hide that of the collection inside.
+impl<K: Kind> crate::defragment::Allocation for Box<K> {
+    fn bytes(&self) -> usize {
+        size_of::<K>()
+    }
+
+    fn address(&self) -> usize {
+        std::ptr::from_ref::<K>(self).addr()
+    }
+
+    fn moved(&mut self) -> Self {
+        Box::new(std::mem::replace(self, K::fresh(0)))
+    }
+}

@@ -4,8 +4,8 @@
 
 use super::entries::{Block, put_number, put_word, take_number, take_word};
 use super::{Activity, Counters, Delivery, Fields, Group, Id, Name, Position, Stream};
-use crate::journal::{Recorded, Recorder};
 use crate::limits::STREAM_BLOCK_ENTRIES;
+use crate::recorder::{Recorded, Recorder};
 
 /// One step from a state of a stream to the next. See [`Stream::apply`].
 #[derive(Debug, Clone)]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::journal::Recorded;
+use crate::recorder::Recorded;
 use crate::value::Kind;
 use crate::weight::Weigh;
 use crate::{dump, limits};

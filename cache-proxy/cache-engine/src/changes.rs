@@ -2,12 +2,9 @@
 //!
 //! A change to a named element states its outcome, so it may be applied to an incomplete copy, and more than once.
 
-use super::record::{put_bytes, put_count, take_byte, take_bytes, take_count};
-use super::{Recorded, Recorder};
+use crate::encoding::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
 use crate::limits::TEXT_BYTES_MAX;
-use crate::sorted_set::SortedSet;
-use crate::table::Table;
-use crate::value::Kind;
+use crate::recorder::Recorder;
 use crate::weight::Weigh;
 
 const INSERT: u8 = 1;
@@ -42,7 +39,7 @@ impl Element for f64 {
         out.extend_from_slice(&self.to_le_bytes());
     }
     fn read(rest: &mut &[u8]) -> Option<f64> {
-        super::record::take_array(rest).map(f64::from_le_bytes).filter(|score| !score.is_nan())
+        take_array(rest).map(f64::from_le_bytes).filter(|score| !score.is_nan())
     }
 }
 
@@ -55,7 +52,7 @@ pub(crate) fn write_outcome<V: Element>(out: &mut Vec<u8>, name: &[u8], element:
     }
 }
 
-fn read_outcome<'c, V: Element>(changes: &mut &'c [u8]) -> Option<(&'c [u8], Option<V>)> {
+pub(crate) fn read_outcome<'c, V: Element>(changes: &mut &'c [u8]) -> Option<(&'c [u8], Option<V>)> {
     match take_byte(changes)? {
         INSERT => Some((take_bytes(changes)?, Some(V::read(changes)?))),
         REMOVE => Some((take_bytes(changes)?, None)),
@@ -71,66 +68,6 @@ pub(crate) fn note_insert<V: Element>(recorder: &mut Recorder, name: &[u8], new:
 pub(crate) fn note_remove<V: Element>(recorder: &mut Recorder, name: &[u8], old: &V) {
     recorder.redo(|out| write_outcome::<V>(out, name, None));
     recorder.undo(|out| write_outcome(out, name, Some(old)));
-}
-
-impl<V: Element> Table<V> {
-    /// See [`Recorded::apply`].
-    pub(crate) fn apply_change(&mut self, changes: &mut &[u8]) -> Option<()> {
-        match read_outcome(changes)? {
-            (name, Some(element)) => drop(self.insert(name, element)),
-            (name, None) => {
-                self.remove(name);
-                self.pack();
-            }
-        }
-        Some(())
-    }
-
-    /// See [`Recorded::copy_piece`].
-    pub(crate) fn write_piece(&self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        let (end, mut cursor) = (out.len().saturating_add(bytes_max), u64::try_from(cursor).ok()?);
-        loop {
-            cursor = self.scan(cursor, 1, &mut |name, element| write_outcome(out, name, Some(element)));
-            if cursor == 0 || out.len() >= end {
-                return (cursor != 0).then_some(cursor.into());
-            }
-        }
-    }
-}
-
-impl<V: Element> Recorded for Table<V>
-where
-    Table<V>: Kind,
-{
-    fn recorder(&mut self) -> &mut Recorder {
-        &mut self.recorder
-    }
-
-    fn apply(&mut self, changes: &mut &[u8]) -> Option<()> {
-        self.apply_change(changes)
-    }
-
-    fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        self.write_piece(cursor, bytes_max, out)
-    }
-}
-
-impl Recorded for SortedSet {
-    fn recorder(&mut self) -> &mut Recorder {
-        self.members_recorder()
-    }
-
-    fn apply(&mut self, changes: &mut &[u8]) -> Option<()> {
-        match read_outcome(changes)? {
-            (member, Some(score)) => self.insert(member, score),
-            (member, None) => self.remove(member),
-        };
-        Some(())
-    }
-
-    fn copy_piece(&mut self, cursor: u128, bytes_max: usize, out: &mut Vec<u8>) -> Option<u128> {
-        self.members().write_piece(cursor, bytes_max, out)
-    }
 }
 
 /// Overwrites a string from `begin` on. A shorter one is padded with zeros.
@@ -155,7 +92,7 @@ pub(crate) fn write_text(text: &mut Vec<u8>, recorder: &mut Recorder, begin: usi
     text[begin..end].copy_from_slice(part);
 }
 
-pub(super) fn apply_to_text(text: &mut Vec<u8>, changes: &mut &[u8]) -> Option<()> {
+pub(crate) fn apply_to_text(text: &mut Vec<u8>, changes: &mut &[u8]) -> Option<()> {
     match take_byte(changes)? {
         WRITE => {
             let (begin, part) = (take_count(changes)?, take_bytes(changes)?);

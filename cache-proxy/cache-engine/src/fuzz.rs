@@ -1,6 +1,6 @@
 //! For libFuzzer and the ordinary tests: no records cause a panic, and the keys that they leave can be logged again.
 
-use super::record::Record;
+use crate::journal::record::Record;
 use crate::settings::EngineSettings;
 use crate::{Engine, Replay, SharedMemory, limits::DATABASES};
 use basics::{MIB, MemoryBudget};
