@@ -9,5 +9,5 @@ pub use crate::message_json::MessageFields;
 pub use crate::publish::Stored;
 pub use crate::pull::{Deliveries, DeliveryBody};
 pub use crate::settle::{ResultBody, Results};
-pub use crate::subscriptions::SubscriptionBody;
+pub use crate::subscription_json::SubscriptionBody;
 pub use crate::topics::{Messages, TopicBody, Topics};

@@ -2,7 +2,7 @@
 
 use crate::config::{BrokerAddress, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
-use crate::replicas::ReplicaListener;
+use crate::replica_listener::ReplicaListener;
 use queue_backend::QueueBackend;
 use queue_broker::{Broker, BrokerBackend, BrokerSettings, Spool};
 use queue_embedded::Embedded;
@@ -44,7 +44,9 @@ impl Backends {
         let listener = ReplicaListener::bind(&config.backend, http.ip(), &address.nodes())?;
         let client: Arc<dyn Broker> = match address {
             BrokerAddress::RabbitMq(endpoints) => Arc::new(RabbitMq::new(endpoints)),
-            BrokerAddress::Kafka(settings) => settings.connect().map_err(QueueBridgeError::Backend)?,
+            BrokerAddress::Kafka(settings) => {
+                settings.connect().map_err(|error| QueueBridgeError::Backend(error.to_string()))?
+            }
         };
         let embedded = config.backend.spool.then(open_embedded).transpose()?;
         if embedded.is_none() && dir.join("wal").is_dir() {

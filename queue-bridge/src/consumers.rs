@@ -3,13 +3,9 @@
 //! A consumer has no connection of its own, so it is known by its token, its address and its `User-Agent`. The owner of a
 //! subscription keeps its list, in memory.
 
-use crate::api_error::ApiError;
 use crate::limits::{CONSUMER_KEPT, CONSUMER_TEXT_BYTES_MAX, CONSUMERS_MAX};
-use crate::routes::{ApiState, READ_ERRORS, Routes, Target, on_subscription};
-use axum::Json;
-use axum::extract::State;
 use basics::Timestamp;
-use http::{HeaderMap, Method, header};
+use http::{HeaderMap, header};
 use parking_lot::Mutex;
 use queue_engine::{SubscriptionId, SubscriptionRef};
 use schemars::JsonSchema;
@@ -90,17 +86,4 @@ impl Consumers {
         consumers.sort_by_key(|consumer| consumer.idle_ms);
         consumers
     }
-}
-
-pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_subscription(Method::GET, "/consumers", "List the consumers of a subscription")
-        .named("subscriptions", "list_consumers")
-        .json::<ConsumerList>(200, "The consumers.");
-    routes.add(operation.errors(READ_ERRORS), list);
-}
-
-/// `GET …/consumers`.
-async fn list(State(state): State<ApiState>, target: Target) -> Result<Json<ConsumerList>, ApiError> {
-    state.backend.subscription(target.subscription()).await?;
-    Ok(Json(ConsumerList { consumers: state.consumers.of(target.subscription(), state.clock.now()) }))
 }

@@ -1,11 +1,13 @@
 //! Lists, redrives and deletes dead letters.
 
 use crate::api_error::ApiError;
+use crate::api_state::ApiState;
 use crate::body;
 use crate::limits::PAGE_BYTES_MAX;
 use crate::message_json::{MessageBody, MessageFields};
+use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_subscription};
 use crate::responses;
-use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
+use crate::target::Target;
 use crate::topics::{PageParams, Params};
 use axum::Json;
 use axum::extract::{Request, State};

@@ -2,15 +2,19 @@
 //!
 //! Start: bind the ports, open the backend, serve. Stop: complete waiting pulls, then stop the listeners and the backend.
 
+use crate::api_state::ApiState;
 use crate::app::{self, HttpApp, Pages};
+use crate::backend_metrics;
 use crate::backends::Backends;
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
 use crate::error::QueueBridgeError;
-use crate::metrics::{self, PushCounts};
+use crate::metrics::PushCounts;
 use crate::push::Pusher;
-use crate::replicas::{Forwarder, ReplicaListener};
-use crate::routes::{Api, ApiState, Waiters};
+use crate::replica_listener::ReplicaListener;
+use crate::replicas::Forwarder;
+use crate::routes::Api;
 use crate::tenant_shares::TenantShares;
+use crate::waiters::Waiters;
 use queue_backend::traces::Traces;
 use service::{
     AccessControl, BindRequest, Listener, ListenerGroup, LocalService, ProcessContext, RequestMetrics, bind,
@@ -115,7 +119,7 @@ impl Prepared {
         let Prepared { http, state, backends, for_replicas, context } = self;
         let ProcessContext { guard, auth, health, registry, server, .. } = context;
         let waiters = state.waiters.clone();
-        metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
+        backend_metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();

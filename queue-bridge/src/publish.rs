@@ -1,13 +1,15 @@
 //! Publishing: one message as a plain request body or as a CloudEvent, or many at once.
 
 use crate::api_error::ApiError;
+use crate::api_state::ApiState;
 use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
 use crate::limits::BODY_BYTES_MAX;
 use crate::message_json::is_json;
-use crate::responses::{off_loop, unwritable};
-use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, boxed, on_topic};
+use crate::operations::{Routes, WRITE_ERRORS, on_topic};
+use crate::responses::{boxed, off_loop, unwritable};
+use crate::target::{MESSAGES, Target};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use base64::Engine as _;
@@ -31,9 +33,6 @@ use service::{Body, ResponseBody, full};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// The path of a publish, below its topic.
-pub(crate) const PATH: &str = "/messages";
 
 /// The prefix of other request headers that travel with the message.
 const HEADER_PREFIX: &str = "outrigger-header-";
@@ -101,7 +100,7 @@ enum PublishContent {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_topic(Method::POST, PATH, "Publish a message")
+    let operation = on_topic(Method::POST, MESSAGES, "Publish a message")
         .named("messages", "publish_message")
         .description(
             "The body is the payload, of any media type. With `ce-…` headers it is a CloudEvent in binary form. With the \

@@ -1,13 +1,15 @@
 //! Pulling: messages with a lease, now or as soon as there are some.
 
 use crate::api_error::ApiError;
+use crate::api_state::ApiState;
 use crate::body;
 use crate::cloud_events::to_structured;
 use crate::consumers::ConsumerId;
 use crate::limits::{PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
 use crate::message_json::{MessageBody, MessageFields};
+use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
 use crate::responses;
-use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
+use crate::target::Target;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, ignore_error};

@@ -7,12 +7,12 @@
 //!
 //! Start at [`Pusher::run`].
 
+use crate::api_state::ApiState;
 use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
 use crate::outage::OutageDetector;
 use crate::responses::off_loop;
-use crate::routes::ApiState;
 use crate::tenant_shares::TenantShare;
 use crate::webhook::{Webhook, WebhookFormat, may_lead_to};
 use crate::webhook_address::GuardedResolver;

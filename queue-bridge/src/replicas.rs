@@ -1,19 +1,18 @@
 //! Calls between the replicas of a queue-bridge on a broker: each request for a subscription goes to the replica that owns it.
 //!
-//! Every replica has a second listener for this, with a certificate and a token that it makes at its start and announces
-//! through the broker. So the calls are encrypted and authenticated in both directions, and there is no secret to hand out.
+//! Every replica has a second listener for this (`replica_listener.rs`), with a certificate and a token that it makes at its
+//! start and announces through the broker. So the calls are encrypted and authenticated in both directions, and there is no
+//! secret to hand out.
 //!
 //! Always true: the caller was authenticated by the replica that it called, and a request is forwarded at most once.
 
 mod forwarder;
-mod listener;
 
 pub(crate) use forwarder::{Forwarder, Routed};
-pub(crate) use listener::ReplicaListener;
 
 /// Carries the token of the replica that is called.
-const TOKEN_HEADER: &str = "outrigger-replica-token";
+pub(crate) const TOKEN_HEADER: &str = "outrigger-replica-token";
 /// Carries the tenant of the caller.
-const TENANT_HEADER: &str = "outrigger-replica-tenant";
+pub(crate) const TENANT_HEADER: &str = "outrigger-replica-tenant";
 /// Says who has made a forwarded request.
-const CONSUMER_HEADER: &str = "outrigger-consumer";
+pub(crate) const CONSUMER_HEADER: &str = "outrigger-consumer";

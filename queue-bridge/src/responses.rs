@@ -10,9 +10,10 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, KIB, MemoryBudget};
 use bytes::Bytes;
 use http::header;
+use http_body_util::BodyExt;
 use serde::Serialize;
 use service::openapi::JSON;
-use service::{BodyLimits, paid};
+use service::{BodyLimits, BoxError, ResponseBody, paid};
 use std::io;
 
 /// Counts the bytes written, and keeps them as long as they fit.
@@ -85,6 +86,11 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
 pub(crate) fn unwritable(error: serde_json::Error) -> ApiError {
     tracing::error!(error = error.to_string().as_str(), "cannot serialise a response as JSON");
     ApiError::new(ErrorClass::Internal, "internal", "internal error")
+}
+
+/// Converts a response of axum into one of the server.
+pub(crate) fn boxed(response: Response) -> Response<ResponseBody> {
+    response.map(|body| body.map_err(BoxError::from).boxed_unsync())
 }
 
 #[cfg(test)]

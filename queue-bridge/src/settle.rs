@@ -1,11 +1,13 @@
 //! Settles pulled messages: ack, nack, release, extend or reject.
 
 use crate::api_error::ApiError;
+use crate::api_state::ApiState;
 use crate::body;
 use crate::bounded_json::List;
 use crate::limits::{INLINE_BYTES_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
+use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
 use crate::responses::off_loop;
-use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
+use crate::target::Target;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::ErrorClass;

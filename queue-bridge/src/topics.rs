@@ -1,12 +1,14 @@
 //! Lists, shows, sets and deletes topics, and browses their messages without consuming them.
 
 use crate::api_error::ApiError;
+use crate::api_state::ApiState;
 use crate::body;
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::{MessageBody, MessageFields};
+use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_topic};
 use crate::responses;
-use crate::routes::{ApiState, READ_ERRORS, Routes, Target, Tenant, WRITE_ERRORS, on_topic};
-use crate::subscriptions::SubscriptionBody;
+use crate::subscription_json::SubscriptionBody;
+use crate::target::{Target, Tenant};
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use axum::response::Response;

@@ -1,9 +1,9 @@
 //! The listener at which a replica takes the requests that others forward.
 
-use super::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::config::{BackendConfig, REPLICAS_KEY};
 use crate::consumers::ConsumerId;
 use crate::error::QueueBridgeError;
+use crate::replicas::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::routes::Api;
 use http::request::Parts;
 use http::{HeaderMap, Request, Response, StatusCode};

@@ -1,0 +1,226 @@
+//! Subscriptions and their settings in JSON, as requests change them and responses show them.
+
+use crate::api_error::ApiError;
+use crate::webhook::Webhook;
+use basics::Timestamp;
+use queue_backend::{BackendKind, Capability};
+use queue_engine::{Filter, SubscriptionSettings, SubscriptionView, TopicPosition};
+use schemars::{JsonSchema, Schema};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A subscription.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Subscription")]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct SubscriptionBody {
+    pub name: String,
+    #[schemars(extend("format" = "date-time"))]
+    pub created_at: String,
+    /// Messages that are neither settled nor dead letters; with a filter, an upper bound.
+    pub depth: u64,
+    /// Messages that are leased to consumers.
+    pub in_flight: u64,
+    pub dead_letters: u64,
+    /// The age of the oldest message counted in `depth`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub oldest_age_ms: Option<u64>,
+    /// The first message that has not been examined; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_sequence: Option<u64>,
+    #[serde(flatten)]
+    settings: SettingsBody,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+struct SettingsBody {
+    #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
+    filter: Option<FilterBody>,
+    /// Maximum delivery attempts before a message becomes a dead letter.
+    max_attempts: u32,
+    /// The default lease duration for pulls.
+    lease_ms: u64,
+    /// The retry delay after the first failure. It doubles with each further failure.
+    backoff_min_ms: u64,
+    /// The maximum retry delay.
+    backoff_max_ms: u64,
+    /// How long dead letters are kept before they are dropped and counted; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dead_letter_retention_ms: Option<u64>,
+    /// The size above which the oldest dead letters are dropped and counted; absent with a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dead_letter_max_bytes: Option<u64>,
+    /// The webhook to push messages to. If absent, consumers pull.
+    #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
+    push: Option<Webhook>,
+}
+
+/// Skips a field whose type refuses unknown keys, so that the command line can read the response of a newer server.
+fn ignored<'de, D: serde::Deserializer<'de>, T>(deserializer: D) -> Result<Option<T>, D::Error> {
+    serde::de::IgnoredAny::deserialize(deserializer).map(|_| None)
+}
+
+/// Changes to the settings of a subscription. An omitted setting keeps its value; `null` removes `filter` or `push`.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ChangesBody {
+    #[schemars(with = "Option<FilterBody>")]
+    #[serde(deserialize_with = "named")]
+    filter: Option<Option<FilterBody>>,
+    /// Maximum delivery attempts before a message becomes a dead letter; initially 10.
+    max_attempts: Option<u32>,
+    /// The default lease duration for pulls; initially 30 seconds.
+    lease_ms: Option<u64>,
+    /// The retry delay after the first failure, which doubles with each further one; initially 1 second.
+    backoff_min_ms: Option<u64>,
+    /// The maximum retry delay; initially 10 minutes.
+    backoff_max_ms: Option<u64>,
+    /// How long dead letters are kept before they are dropped and counted; initially 30 days.
+    dead_letter_retention_ms: Option<u64>,
+    /// The size above which the oldest dead letters are dropped and counted; initially 1 GiB.
+    dead_letter_max_bytes: Option<u64>,
+    #[schemars(with = "Option<Webhook>")]
+    #[serde(deserialize_with = "named")]
+    push: Option<Option<Webhook>>,
+    /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
+    start: Option<PlaceBody>,
+}
+
+/// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "Filter", transform = as_one_object)]
+enum FilterBody {
+    Exact(BTreeMap<String, String>),
+    Prefix(BTreeMap<String, String>),
+    Suffix(BTreeMap<String, String>),
+    All(Vec<FilterBody>),
+    Any(Vec<FilterBody>),
+    Not(Box<FilterBody>),
+}
+
+/// Describes an enum as one object with exactly one of its fields. openapi-python-client cannot read a recursive `oneOf`.
+fn as_one_object(schema: &mut Schema) {
+    let Some(Value::Array(variants)) = schema.remove("oneOf") else { return };
+    let fields = variants.iter().filter_map(|variant| variant["properties"].as_object().cloned()).flatten();
+    schema.insert("type".into(), "object".into());
+    schema.insert("properties".into(), Value::Object(fields.collect()));
+    schema.insert("additionalProperties".into(), false.into());
+    schema.insert("minProperties".into(), 1.into());
+    schema.insert("maxProperties".into(), 1.into());
+}
+
+/// A position in a topic: `earliest`, `latest`, a sequence, or an RFC 3339 time.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum PlaceBody {
+    Sequence(u64),
+    Named(String),
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+impl SettingsBody {
+    fn new(settings: &SubscriptionSettings, backend: BackendKind) -> SettingsBody {
+        let has_limits = backend.supports(Capability::DeadLetterLimits);
+        SettingsBody {
+            filter: settings.filter.as_ref().map(FilterBody::from),
+            max_attempts: settings.attempts_max,
+            lease_ms: millis(settings.lease),
+            backoff_min_ms: millis(settings.backoff_min),
+            backoff_max_ms: millis(settings.backoff_max),
+            dead_letter_retention_ms: has_limits.then(|| millis(settings.dead_kept_for)),
+            dead_letter_max_bytes: has_limits.then_some(settings.dead_bytes_max),
+            push: Webhook::from_note(&settings.note).map(Webhook::shown),
+        }
+    }
+}
+
+impl ChangesBody {
+    fn apply(self, settings: &mut SubscriptionSettings) {
+        let changed = |new: Option<u64>, old: Duration| new.map_or(old, Duration::from_millis);
+        if let Some(filter) = self.filter {
+            settings.filter = filter.map(FilterBody::read);
+        }
+        settings.attempts_max = self.max_attempts.unwrap_or(settings.attempts_max);
+        settings.lease = changed(self.lease_ms, settings.lease);
+        settings.backoff_min = changed(self.backoff_min_ms, settings.backoff_min);
+        settings.backoff_max = changed(self.backoff_max_ms, settings.backoff_max);
+        settings.dead_kept_for = changed(self.dead_letter_retention_ms, settings.dead_kept_for);
+        settings.dead_bytes_max = self.dead_letter_max_bytes.unwrap_or(settings.dead_bytes_max);
+        if let Some(push) = self.push {
+            let before = Webhook::from_note(&settings.note);
+            settings.note = push.map(|webhook| webhook.in_place_of(before).to_note()).unwrap_or_default();
+        }
+    }
+}
+
+impl From<&Filter> for FilterBody {
+    fn from(filter: &Filter) -> FilterBody {
+        let one = |name: &String, text: &String| BTreeMap::from([(name.clone(), text.clone())]);
+        match filter {
+            Filter::Exact(name, text) => FilterBody::Exact(one(name, text)),
+            Filter::Prefix(name, text) => FilterBody::Prefix(one(name, text)),
+            Filter::Suffix(name, text) => FilterBody::Suffix(one(name, text)),
+            Filter::All(filters) => FilterBody::All(filters.iter().map(FilterBody::from).collect()),
+            Filter::Any(filters) => FilterBody::Any(filters.iter().map(FilterBody::from).collect()),
+            Filter::Not(filter) => FilterBody::Not(Box::new(FilterBody::from(&**filter))),
+        }
+    }
+}
+
+impl FilterBody {
+    /// All attributes of one condition must match.
+    fn read(self) -> Filter {
+        let each = |attributes: BTreeMap<String, String>, make: fn(String, String) -> Filter| {
+            let mut filters: Vec<Filter> = attributes.into_iter().map(|(name, text)| make(name, text)).collect();
+            match filters.len() {
+                1 => filters.remove(0),
+                _ => Filter::All(filters),
+            }
+        };
+        match self {
+            FilterBody::Exact(attributes) => each(attributes, Filter::Exact),
+            FilterBody::Prefix(attributes) => each(attributes, Filter::Prefix),
+            FilterBody::Suffix(attributes) => each(attributes, Filter::Suffix),
+            FilterBody::All(filters) => Filter::All(filters.into_iter().map(FilterBody::read).collect()),
+            FilterBody::Any(filters) => Filter::Any(filters.into_iter().map(FilterBody::read).collect()),
+            FilterBody::Not(filter) => Filter::Not(Box::new(filter.read())),
+        }
+    }
+}
+
+impl PlaceBody {
+    fn read(self) -> Result<TopicPosition, ApiError> {
+        match self {
+            PlaceBody::Sequence(sequence) => Ok(TopicPosition::Sequence(sequence)),
+            PlaceBody::Named(name) if name == "earliest" => Ok(TopicPosition::Earliest),
+            PlaceBody::Named(name) if name == "latest" => Ok(TopicPosition::Latest),
+            PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(TopicPosition::Time).ok_or_else(|| {
+                ApiError::invalid(
+                    "a position in a topic must be earliest, latest, a sequence, or a time such as \
+                     2026-12-24T18:00:00Z",
+                )
+            }),
+        }
+    }
+}
+
+impl SubscriptionBody {
+    pub(crate) fn new(view: &SubscriptionView, backend: BackendKind, now: Timestamp) -> SubscriptionBody {
+        SubscriptionBody {
+            name: view.name.to_string(),
+            created_at: view.created_at.to_string(),
+            depth: view.depth,
+            in_flight: view.in_flight,
+            dead_letters: view.dead,
+            oldest_age_ms: view.oldest_at.map(|at| millis(now.since(at))),
+            next_sequence: backend.supports(Capability::SequencePositions).then_some(view.next_sequence),
+            settings: SettingsBody::new(&view.settings, backend),
+        }
+    }
+}
