@@ -28,7 +28,7 @@ use queue_backend::traces::{DeliveryStep, Work};
 use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, PullRequest, SubscriptionId};
 use service::http_client::Incoming;
 use service::telemetry::TraceContext;
-use service::{BodyLimits, Shutdown};
+use service::{Backoff, BodyLimits, Shutdown};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
@@ -78,7 +78,7 @@ struct Push {
 #[derive(Debug, Clone, Copy)]
 struct Pause {
     until: Instant,
-    next: Duration,
+    backoff: Backoff,
 }
 
 impl Pusher {
@@ -125,7 +125,7 @@ impl Pusher {
     }
 
     fn push(&self, target: SubscriptionId, webhook: Webhook) -> Arc<Push> {
-        let pause = Mutex::new(Pause { until: Instant::now(), next: PAUSE_MIN });
+        let pause = Mutex::new(Pause { until: Instant::now(), backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX) });
         let (state, client, counts) = (self.state.clone(), self.client.clone(), self.counts.clone());
         let share = state.shares.of(&target.tenant);
         Arc::new(Push { state, client, share, counts, target, webhook, pause, outage: Mutex::default() })
@@ -232,7 +232,7 @@ impl Push {
         });
         let action = match outcome {
             Outcome::Taken => {
-                self.pause.lock().next = PAUSE_MIN;
+                self.pause.lock().backoff.reset();
                 self.outage().succeeded(sequence, Instant::now());
                 Action::Ack
             }
@@ -313,8 +313,9 @@ impl Push {
         if held.until > now {
             return;
         }
-        let length = pause.unwrap_or(held.next);
-        *held = Pause { until: now + length, next: (held.next * 2).min(PAUSE_MAX) };
+        let next_pause = held.backoff.next_pause();
+        let length = pause.unwrap_or(next_pause);
+        held.until = now + length;
         drop(held);
         let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
         let pause_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);

@@ -15,6 +15,7 @@
 pub mod access_control;
 pub mod api_error;
 pub mod auth;
+mod backoff;
 pub mod bind;
 pub mod caller;
 pub mod clock;
@@ -58,6 +59,7 @@ pub mod tls;
 
 pub use access_control::{AccessControl, ShownCredential};
 pub use api_error::ApiError;
+pub use backoff::Backoff;
 pub use bind::{BindError, BindRequest, bind};
 pub use caller::{Access, Caller, Proof, Revocable, Standing, Tenants};
 pub use clock::{SystemClock, fill_random};

@@ -16,6 +16,7 @@ use percent_encoding::percent_decode_str;
 use resp::Command;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use service::Backoff;
 use service::clock::random_u64;
 use service::openapi::{Operation, Routes};
 use tokio::time::{Instant, sleep};
@@ -121,7 +122,8 @@ async fn get(
             };
         };
         let wait = duration("wait", parameters.wait.as_deref())?.unwrap_or_default();
-        let (deadline, mut pause) = (Instant::now() + wait.min(LEASE_WAIT_MAX), LEASE_POLL_INTERVAL);
+        let deadline = Instant::now() + wait.min(LEASE_WAIT_MAX);
+        let mut backoff = Backoff::new(LEASE_POLL_INTERVAL, keys.poll_interval_max());
         loop {
             match keys.read(key.clone(), Some(lease)).await? {
                 Lookup::Found(stored) => return Ok(value_response(stored, &headers)),
@@ -129,9 +131,8 @@ async fn get(
                     return Ok((StatusCode::NOT_FOUND, [(LEASE, format!("{:016x}", lease.token))]).into_response());
                 }
                 Lookup::Missing if Instant::now() >= deadline => return Err(ApiError::NotFound),
-                Lookup::Missing => sleep(pause).await,
+                Lookup::Missing => sleep(backoff.next_pause()).await,
             }
-            pause = (pause * 2).min(keys.poll_interval_max());
         }
     };
     context.observe(Command::Get, &name, handler).await

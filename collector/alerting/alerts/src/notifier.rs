@@ -34,8 +34,8 @@ use refused::Refused;
 use route::Router;
 use rules::{Alert, AlertState};
 use serde_json::Value;
-use service::Shutdown;
 use service::http_client::HttpClient;
+use service::{Backoff, Shutdown};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -453,7 +453,8 @@ impl Receiver {
     }
 
     async fn run(self: Arc<Self>, silences: Arc<Silences>, delivered: Arc<Notify>) {
-        let (mut pause, most) = (PAUSE.0, if self.chat().is_some() { UNSENT_MAX } else { MESSAGE_ALERTS_MAX });
+        let mut backoff = Backoff::new(PAUSE.0, PAUSE.1);
+        let most = if self.chat().is_some() { UNSENT_MAX } else { MESSAGE_ALERTS_MAX };
         loop {
             let (next, timeout, is_last) = {
                 let mut unsent = self.unsent();
@@ -492,7 +493,7 @@ impl Receiver {
                     if was_away {
                         tracing::info!(receiver, "alert delivery has resumed");
                     }
-                    pause = PAUSE.0;
+                    backoff.reset();
                     if self.chat().is_some() && !is_last {
                         tokio::time::sleep(service::timers::scaled(CHAT_PAUSE)).await;
                     }
@@ -507,8 +508,7 @@ impl Receiver {
                         );
                     }
                     let retry_after = std::mem::take(&mut self.unsent().retry_after);
-                    tokio::time::sleep(service::timers::scaled(pause).max(retry_after)).await;
-                    pause = (2 * pause).min(PAUSE.1);
+                    tokio::time::sleep(service::timers::scaled(backoff.next_pause()).max(retry_after)).await;
                 }
             }
         }

@@ -5,9 +5,8 @@ use crate::limits::{LOG_INTERVAL, RETRY_PAUSE};
 use basics::{Timestamp, error_chain};
 use clickhouse_store::{Client, Commit, check_shards, prepare};
 use model::Telemetry;
-use service::Shutdown;
+use service::{Backoff, Shutdown};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
-use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 /// The statistics of a writer.
@@ -32,7 +31,7 @@ pub(crate) struct Attempts<'a> {
     client: &'a Client,
     stats: &'a WriterStats,
     shutdown: &'a Shutdown,
-    pause: Duration,
+    backoff: Backoff,
     logged: Option<Instant>,
 }
 
@@ -55,7 +54,8 @@ impl WriterStats {
 
 impl<'a> Attempts<'a> {
     pub(crate) fn new(client: &'a Client, stats: &'a WriterStats, shutdown: &'a Shutdown) -> Attempts<'a> {
-        Attempts { client, stats, shutdown, pause: RETRY_PAUSE.0, logged: None }
+        let backoff = Backoff::new(RETRY_PAUSE.0, RETRY_PAUSE.1).with_first_pause_jittered();
+        Attempts { client, stats, shutdown, backoff, logged: None }
     }
 
     pub(crate) fn has_failed(&self) -> bool {
@@ -91,11 +91,8 @@ impl<'a> Attempts<'a> {
             let (signal, error) = (self.stats.signal.name(), error_chain(error));
             tracing::warn!(signal, error, "cannot store data in ClickHouse; it waits in the write-ahead log");
         }
-        // The pause is between half and all of its nominal length, so that the writers of all collectors do not retry
-        // together after an outage.
-        let jittered = self.pause.mul_f64(0.5 + f64::from(service::clock::random_u64().to_le_bytes()[0]) / 512.0);
-        self.pause = (2 * self.pause).min(RETRY_PAUSE.1);
-        timeout_at(Instant::now() + jittered, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))
+        let pause = self.backoff.next_pause();
+        timeout_at(Instant::now() + pause, self.shutdown.requested()).await.map_or(Ok(()), |()| Err(Stopped))
     }
 
     async fn check(&self) -> Result<(), WriterError> {

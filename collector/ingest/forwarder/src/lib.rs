@@ -28,7 +28,7 @@ use limits::{ATTEMPTS_BEFORE_PROBE, PAUSE, POLL_INTERVAL, SAVE_INTERVAL, STEP_BY
 use parking_lot::{Mutex, MutexGuard};
 use pipeline::{Ingest, LogReader, ReadRequests, SentRequest, Telemetry};
 use refused::{KeptMetadata, RefusedStore};
-use service::{Shutdown, timers};
+use service::{Backoff, Shutdown, timers};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
@@ -227,7 +227,9 @@ impl Forwarder {
     /// Sends a request until it is accepted or permanently refused.
     async fn send(&self, request: &SentRequest, shutdown: &Shutdown) -> Settled {
         let (signal, stats) = (self.ingest.signal(), &self.route.stats);
-        let (mut pause, mut failures, mut is_probed) = (PAUSE.0, 0, false);
+        let mut backoff = Backoff::new(PAUSE.0, PAUSE.1);
+        let mut failures = 0;
+        let mut is_probed = false;
         loop {
             let outcome = tokio::select! {
                 // It is unknown whether the request arrived, so it will be sent again.
@@ -266,8 +268,8 @@ impl Forwarder {
             };
             self.note_lag();
             let hint = hint.map(|hint| hint.clamp(PAUSE.0, PAUSE.1));
-            wait(hint.unwrap_or(timers::scaled(pause)), shutdown).await;
-            pause = (2 * pause).min(PAUSE.1);
+            let pause = timers::scaled(backoff.next_pause());
+            wait(hint.unwrap_or(pause), shutdown).await;
             // The wait may last for hours, so check again whether the log still holds the request.
             if shutdown.is_requested() || !(self.is_refused_before(request) || self.reader.is_kept(request.position)) {
                 return Settled::Left;

@@ -28,7 +28,7 @@ use pipeline::{Protocol, RefusedRequest, Telemetry};
 use service::auth::Auth;
 use service::bind::bind_udp;
 use service::config::ListenAddress;
-use service::{BindError, BindRequest, Caller, Listener, ProcessContext, Server, Shutdown, bind};
+use service::{Backoff, BindError, BindRequest, Caller, Listener, ProcessContext, Server, Shutdown, bind};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -221,14 +221,14 @@ impl Context {
     where
         F: Future<Output = Result<T, ReceiveError>>,
     {
-        let mut pause = ATTEMPT_PAUSE_MIN;
+        let mut backoff = Backoff::new(ATTEMPT_PAUSE_MIN, ATTEMPT_PAUSE_MAX);
         loop {
             match attempt().await {
                 Err(error) if error.class().is_retryable() && !self.shutdown.is_requested() => {}
                 outcome => return outcome,
             }
+            let pause = backoff.next_pause();
             basics::ignore_error(tokio::time::timeout(pause, self.shutdown.requested()).await, "either ends the pause");
-            pause = ATTEMPT_PAUSE_MAX.min(2 * pause);
         }
     }
 

@@ -28,7 +28,7 @@ use http_body::Body;
 use http_body_util::{BodyExt, Full};
 use pipeline::{Format, IngestError, Protocol, Receipt, RefuseReason, Submission, Telemetry};
 use service::server::BodyLimits;
-use service::{Caller, CollectError};
+use service::{Backoff, Caller, CollectError};
 use std::fmt::Display;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -125,11 +125,13 @@ impl ReceiverState {
         sender: (&Caller, TenantId),
         within: Duration,
     ) -> Result<Receipt, ReceiveError> {
-        let (end, mut pause) = (Instant::now() + within, ATTEMPT_PAUSE_MIN);
+        let end = Instant::now() + within;
+        let mut backoff = Backoff::new(ATTEMPT_PAUSE_MIN, ATTEMPT_PAUSE_MAX);
         loop {
             let is_last_attempt = Instant::now() >= end;
             match self.attempt(request, sender, is_last_attempt).await {
                 Err(error) if !is_last_attempt && error.class().is_retryable() => {
+                    let pause = backoff.next_pause();
                     let wait = match error {
                         ReceiveError::Ingest(IngestError::Quota(over)) => over.wait().max(ATTEMPT_PAUSE_MIN),
                         // A listener that stops waits for its requests.
@@ -139,7 +141,6 @@ impl ReceiverState {
                         _ => pause,
                     };
                     tokio::time::sleep_until(end.min(Instant::now() + wait)).await;
-                    pause = ATTEMPT_PAUSE_MAX.min(2 * pause);
                 }
                 outcome => return outcome,
             }

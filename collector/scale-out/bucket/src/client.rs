@@ -22,6 +22,7 @@ use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::list::{PaginatedListOptions, PaginatedListStore};
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+use service::Backoff;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -106,6 +107,7 @@ struct OwnRuntime {
 struct Attempts {
     begun: Instant,
     count: u32,
+    backoff: Backoff,
 }
 
 impl Operation {
@@ -483,7 +485,8 @@ impl std::fmt::Debug for Client {
 
 impl Attempts {
     fn new() -> Attempts {
-        Attempts { begun: Instant::now(), count: 0 }
+        let backoff = Backoff::new(RETRY_PAUSE, RETRY_WITHIN).with_first_pause_jittered();
+        Attempts { begun: Instant::now(), count: 0, backoff }
     }
 
     /// Waits before the next attempt; false when there is none.
@@ -492,8 +495,7 @@ impl Attempts {
         if self.count >= ATTEMPTS_MAX || self.begun.elapsed() >= RETRY_WITHIN {
             return false;
         }
-        let percent = 50 + u32::try_from(service::clock::random_u64() % 51).unwrap_or(0);
-        tokio::time::sleep(RETRY_PAUSE * (1 << (self.count - 1)) * percent / 100).await;
+        tokio::time::sleep(self.backoff.next_pause()).await;
         true
     }
 }

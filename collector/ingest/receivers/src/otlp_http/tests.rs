@@ -1,4 +1,6 @@
 use super::*;
+use codecs::inflate::Coding;
+use http::header::CONTENT_ENCODING;
 
 const CLASSES: [ErrorClass; 9] = [
     ErrorClass::Invalid,
