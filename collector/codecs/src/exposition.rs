@@ -10,6 +10,7 @@
 use crate::limits::SENT_LABELS_MAX;
 use crate::protobuf::text;
 use crate::remote_write::NAME_LABEL;
+use model::find_closing_quote;
 
 /// How a page is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -233,12 +234,8 @@ fn label_list(list: &str) -> Option<Vec<(String, String)>> {
 
 /// The string that a text begins with, and what follows it.
 fn quoted(text: &str) -> Option<(String, &str)> {
-    let (inner, mut is_escaped) = (text.strip_prefix('"')?, false);
-    let end = inner.bytes().position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    })?;
+    let inner = text.strip_prefix('"')?;
+    let end = find_closing_quote(inner.as_bytes(), 0, b'"')?;
     Some((unescaped(inner.get(..end)?), inner.get(end + 1..)?.trim_start()))
 }
 

@@ -21,6 +21,7 @@ use log_parser::header_time::HeaderTime;
 use log_parser::limits::LINE_NAME_BYTES_MAX;
 use log_parser::time::month_of;
 use log_parser::{header_time, id_key, level};
+use model::find_closing_quote;
 use std::borrow::Cow;
 
 /// The names of the severities, by their numbers.
@@ -292,12 +293,7 @@ fn structured_data<'t>(written: &'t str, each: &mut dyn FnMut(&str, &str, &str))
         while !rest.starts_with(']') {
             let (name, quoted) =
                 rest.strip_prefix(' ')?.split_once("=\"").filter(|(name, _)| !name.contains([' ', ']']))?;
-            let mut is_escaped = false;
-            let end = quoted.bytes().position(|byte| {
-                let is_end = byte == b'"' && !is_escaped;
-                is_escaped = byte == b'\\' && !is_escaped;
-                is_end
-            })?;
+            let end = find_closing_quote(quoted.as_bytes(), 0, b'"')?;
             each(id, name, quoted.get(..end)?);
             count += 1;
             rest = quoted.get(end + 1..)?;

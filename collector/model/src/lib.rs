@@ -22,6 +22,7 @@ mod message;
 mod peer;
 mod pipe;
 mod proxy;
+mod quoted;
 mod record;
 mod regex_cost;
 mod series;
@@ -58,6 +59,7 @@ pub use message::{EXCEPTION_KEYS, LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, messag
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
 pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, ProxyRefusal, ProxyRole};
+pub use quoted::find_closing_quote;
 pub use record::{Record, RecordPosition};
 pub use regex_cost::regex_cost;
 pub use series::{

@@ -1,7 +1,8 @@
 //! Splits a text into the tokens of JSON, with their places. It checks only as much as masking needs to keep valid JSON valid.
 
-use crate::slices::{run_end, tail};
+use crate::slices::run_end;
 use codecs::limits::JSON_DEPTH_MAX;
+use model::find_closing_quote;
 use std::ops::Range;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,18 +45,6 @@ pub(crate) fn is_json(text: &[u8]) -> bool {
     depth == 0
 }
 
-/// The place of the quote that ends the string whose content begins at `start`.
-pub(crate) fn closing_quote(text: &[u8], start: usize, quote: u8) -> Option<usize> {
-    let mut at = start;
-    loop {
-        at += memchr::memchr2(quote, b'\\', tail(text, at))?;
-        if text.get(at) == Some(&quote) {
-            return Some(at);
-        }
-        at += 2;
-    }
-}
-
 impl<'a> Tokens<'a> {
     pub(crate) fn new(text: &'a [u8]) -> Tokens<'a> {
         Tokens { text, at: 0 }
@@ -96,7 +85,7 @@ impl Iterator for Tokens<'_> {
         Some(match text.get(start)? {
             b'{' | b'[' => single(TokenKind::Open),
             b'}' | b']' => single(TokenKind::Close),
-            b'"' => match closing_quote(text, start + 1, b'"') {
+            b'"' => match find_closing_quote(text, start + 1, b'"') {
                 Some(end) => self.scalar(TokenKind::String, start + 1..end, end + 1),
                 None => single(TokenKind::Invalid),
             },

@@ -2,10 +2,10 @@
 //!
 //! Start at [`Pair::value`].
 
-use crate::json::closing_quote;
 use crate::pairs::{Pair, ends_with_word, is_key_byte, is_quote};
 use crate::slices::{head, run_end, run_start, tail};
 use memchr::memmem;
+use model::find_closing_quote;
 use std::ops::Range;
 
 /// Words that precede the credentials in a header.
@@ -82,7 +82,7 @@ impl Pair {
         }
         let mut from = open + 1;
         loop {
-            let end = closing_quote(text, from, quote).unwrap_or(text.len());
+            let end = find_closing_quote(text, from, quote).unwrap_or(text.len());
             match tail(text, end + 1) {
                 // SQL and YAML escape a quote by doubling it.
                 [same, next, ..] if *same == quote && !next.is_ascii_whitespace() && !b",}]".contains(next) => {
@@ -103,7 +103,7 @@ impl Pair {
         while begins_pair(text, at) {
             let value = run_end(text, at, |byte| byte != b'=') + 1;
             end = match text.get(value) {
-                Some(b'"') => closing_quote(text, value + 1, b'"').map_or(text.len(), |quote| quote + 1),
+                Some(b'"') => find_closing_quote(text, value + 1, b'"').map_or(text.len(), |quote| quote + 1),
                 _ => run_end(text, value, |byte| !byte.is_ascii_whitespace() && !b",\"'".contains(&byte)),
             };
             count += 1;
@@ -218,7 +218,7 @@ fn bracket_end(text: &[u8], start: usize, [open, close]: [u8; 2]) -> usize {
             b'\\' => at += 1,
             // An apostrophe follows a word, and a quote at most a prefix such as `b`.
             b'\'' if at - run_start(text, at, |byte| byte.is_ascii_alphanumeric()) > 1 => {}
-            b'"' | b'\'' => at = closing_quote(text, at + 1, byte).unwrap_or(text.len()),
+            b'"' | b'\'' => at = find_closing_quote(text, at + 1, byte).unwrap_or(text.len()),
             _ => {}
         }
         at += 1;

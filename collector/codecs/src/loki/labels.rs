@@ -5,7 +5,7 @@ use crate::limits::SENT_LABELS_MAX;
 use crate::protobuf::text;
 use crate::translation::{COPIES_OF_RESOURCE, RequestBuilder, SERVICE_NAME};
 use log_parser::is_level_key;
-use model::{Level, json};
+use model::{Level, find_closing_quote, json};
 
 const SERVICE_LABEL: &str = "service_name";
 
@@ -97,15 +97,13 @@ impl Labels {
 /// The text up to an unescaped quote that a comma or the end follows, and the text after the comma.
 fn quoted(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_prefix('"')?;
-    let mut is_escaped = false;
-    for (at, byte) in inner.bytes().enumerate() {
-        if byte == b'"' && !is_escaped {
-            let rest = inner.get(at + 1..)?.trim_start();
-            if let Some(rest) = rest.strip_prefix(',').or(rest.is_empty().then_some("")) {
-                return Some((inner.get(..at)?, rest));
-            }
+    let mut start = 0;
+    while let Some(end) = find_closing_quote(inner.as_bytes(), start, b'"') {
+        start = end + 1;
+        let rest = inner.get(start..)?.trim_start();
+        if let Some(rest) = rest.strip_prefix(',').or(rest.is_empty().then_some("")) {
+            return Some((inner.get(..end)?, rest));
         }
-        is_escaped = byte == b'\\' && !is_escaped;
     }
     Some((inner, ""))
 }

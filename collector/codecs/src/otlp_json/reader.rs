@@ -9,6 +9,7 @@
 use super::{base64, number};
 use crate::CodecError;
 use crate::limits::{JSON_DEPTH_MAX, JSON_GROWN_STRING_BYTES_MAX, JSON_NUMBER_BYTES_MAX, JSON_SKIPPED_DEPTH_MAX};
+use model::find_closing_quote;
 use std::borrow::Cow;
 
 /// What [`JsonReader::copy_short_runs`] copies at once.
@@ -428,15 +429,7 @@ impl<'a> JsonReader<'a> {
     #[cold]
     fn bytes_before_quote(&self) -> usize {
         let rest = self.text.get(self.at..).unwrap_or_default();
-        let mut length = 0;
-        while let Some(found) = rest.get(length..).and_then(|unread| memchr::memchr2(b'"', b'\\', unread)) {
-            length += found;
-            if rest.get(length) == Some(&b'"') {
-                return length;
-            }
-            length += 2;
-        }
-        rest.len()
+        find_closing_quote(rest, 0, b'"').unwrap_or(rest.len())
     }
 
     /// Copies short texts between escaped quotes, which are most of a JSON line within a string. A copy of fixed length needs no call.

@@ -4,7 +4,8 @@
 //! a colon is a key, and an object with the single key `$bytes` or `$double` is not a map. So one walk over the quotes
 //! finds the strings at any depth, without recursion and without building the value.
 
-use memchr::{memchr, memchr2};
+use memchr::memchr;
+use model::find_closing_quote;
 use model::json::push_unescaped;
 
 /// True when `test` accepts any string of the value. Map keys do not count. Malformed text is safe.
@@ -29,14 +30,8 @@ pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) ->
 /// The next quoted text, without its quotes and with its escapes, and the text after it.
 fn next_quoted(text: &str) -> Option<(&str, &str)> {
     let start = memchr(b'"', text.as_bytes())? + 1;
-    let mut at = start;
-    loop {
-        at += memchr2(b'"', b'\\', text.as_bytes().get(at..)?)?;
-        if text.as_bytes()[at] == b'"' {
-            return Some((&text[start..at], &text[at + 1..]));
-        }
-        at += 2;
-    }
+    let end = find_closing_quote(text.as_bytes(), start, b'"')?;
+    Some((&text[start..end], &text[end + 1..]))
 }
 
 /// A string as it was sent. Most strings have no escape, and need no copy in `buffer`.

@@ -3,7 +3,7 @@
 use crate::limits::LABEL_BYTES_MAX;
 use crate::names::label_name;
 use crate::numbers;
-use model::{AttributeRows, Value, ValueKind};
+use model::{AttributeRows, Value, ValueKind, find_closing_quote};
 use std::borrow::Cow;
 
 /// Labels that are being collected.
@@ -145,12 +145,7 @@ pub(crate) fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let mut rest = text;
     std::iter::from_fn(move || {
         let (name, behind) = rest.split_once("=\"")?;
-        let mut is_escaped = false;
-        let end = behind.bytes().position(|byte| {
-            let is_end = byte == b'"' && !is_escaped;
-            is_escaped = byte == b'\\' && !is_escaped;
-            is_end
-        })?;
+        let end = find_closing_quote(behind.as_bytes(), 0, b'"')?;
         rest = behind[end + 1..].trim_start_matches(',');
         Some((name, &behind[..end]))
     })

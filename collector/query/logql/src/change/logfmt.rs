@@ -4,6 +4,7 @@
 //! a whole line is logfmt, and stops at the first word that is not.
 
 use crate::entry::Entry;
+use model::find_closing_quote;
 use model::logfmt::push_unescaped;
 
 pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut Entry<'_>) {
@@ -15,7 +16,7 @@ pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut E
         value.clear();
         rest = match behind.strip_prefix('=') {
             Some(quoted) if quoted.starts_with('"') => {
-                let Some(length) = quoted_length(&quoted[1..]) else { return };
+                let Some(length) = find_closing_quote(&quoted.as_bytes()[1..], 0, b'"') else { return };
                 push_unescaped(&quoted[1..=length], &mut value);
                 &quoted[length + 2..]
             }
@@ -37,14 +38,4 @@ pub(super) fn extract(line: &str, chosen: &[(Box<str>, Box<str>)], entry: &mut E
             entry.extract(name, &value);
         }
     }
-}
-
-/// The length up to the closing quote.
-fn quoted_length(text: &str) -> Option<usize> {
-    let mut is_escaped = false;
-    text.bytes().position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    })
 }
