@@ -7,6 +7,8 @@
 
 mod parse;
 
+use base64::Engine;
+use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use std::fmt::{self, Write};
 
 /// A value as it was sent.
@@ -111,7 +113,7 @@ impl Value {
             Value::Double(number) => write_double(*number, out),
             Value::Bytes(bytes) => {
                 out.push_str("{\"$bytes\":\"");
-                write_base64(bytes, out);
+                BASE64.encode_string(bytes, out);
                 out.push_str("\"}");
             }
             Value::Array(values) => {
@@ -200,21 +202,9 @@ fn write_double(number: f64, out: &mut String) {
     }
 }
 
-const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/// RFC 4648 section 4, padded.
-fn write_base64(bytes: &[u8], out: &mut String) {
-    for chunk in bytes.chunks(3) {
-        let mut word = 0u32;
-        for index in 0..3 {
-            word = word << 8 | u32::from(chunk.get(index).copied().unwrap_or(0));
-        }
-        for index in 0..4 {
-            let sextet = (word >> (18 - 6 * index)) & 63;
-            out.push(if index <= chunk.len() { char::from(BASE64[sextet as usize]) } else { '=' });
-        }
-    }
-}
+/// RFC 4648 section 4, padded. Reading ignores the unused bits of the last digit.
+const BASE64: GeneralPurpose =
+    GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
 
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@
 
 use crate::limits::VALUE_DEPTH_MAX;
 use crate::value::{BASE64, Value};
+use base64::Engine;
 
 impl Value {
     /// Reads the text form; `None` for any other text and for nesting beyond [`VALUE_DEPTH_MAX`].
@@ -53,7 +54,7 @@ impl<'a> TextFormReader<'a> {
     fn object(&mut self, depth: usize) -> Option<Value> {
         self.expect("{")?;
         if self.take("\"$bytes\":") {
-            let bytes = parse_base64(&self.quoted()?)?;
+            let bytes = BASE64.decode(self.quoted()?.as_bytes()).ok()?;
             self.expect("}")?;
             return Some(Value::Bytes(bytes.into()));
         }
@@ -118,29 +119,6 @@ impl<'a> TextFormReader<'a> {
     fn expect(&mut self, text: &str) -> Option<()> {
         self.take(text).then_some(())
     }
-}
-
-/// RFC 4648 section 4, padded.
-fn parse_base64(text: &str) -> Option<Vec<u8>> {
-    if !text.len().is_multiple_of(4) {
-        return None;
-    }
-    let digits = text.trim_end_matches('=');
-    if text.len() - digits.len() > 2 {
-        return None;
-    }
-    let mut bytes = Vec::with_capacity(digits.len() / 4 * 3 + 2);
-    for chunk in digits.as_bytes().chunks(4) {
-        let mut word = 0u32;
-        for digit in chunk {
-            let sextet = BASE64.iter().position(|known| known == digit)?;
-            word = word << 6 | u32::try_from(sextet).ok()?;
-        }
-        let byte_count = chunk.len() - 1;
-        let word = word << (6 * (4 - chunk.len()));
-        bytes.extend_from_slice(word.to_be_bytes().get(1..1 + byte_count)?);
-    }
-    Some(bytes)
 }
 
 #[cfg(test)]
