@@ -91,7 +91,7 @@ impl OwnMetrics {
     /// Ends the series that an earlier run has left within the lookback of queries, and writes those of this run.
     pub(crate) fn replace_earlier_run(&self, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
         // A millisecond back, so that a series that continues has its new sample after the marker.
-        let end_ms = self.clock.now().0.div_euclid(1_000_000) - 1;
+        let end_ms = self.clock.now().as_millis() - 1;
         let own = self.recent_series(TenantId::SELF, end_ms);
         if own.is_empty() {
             return;
@@ -146,7 +146,7 @@ impl OwnMetrics {
     /// Writes a sample of each series. The tenant of the rule files also gets the metrics that are `also_named`.
     fn write_naming(&self, also_named: BTreeSet<&str>, places: &mut HashMap<TenantId, HashMap<String, SeriesNumber>>) {
         let text = self.registry.exposition();
-        let time_ms = self.clock.now().0.div_euclid(1_000_000);
+        let time_ms = self.clock.now().as_millis();
         let (rules_tenant, queries) = self.rules.file_queries();
         let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
         let named: BTreeSet<&str> =

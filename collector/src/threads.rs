@@ -200,7 +200,7 @@ fn feed_stores(store_writer: &StoreWriter, log: &TelemetryLog, failure: mpsc::Se
     }
     drop(failure);
     if entries + damages > 0 {
-        let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let took_ms = basics::unsigned_millis(begun.elapsed());
         tracing::info!(entries, records, dropped, damages, took_ms, "log replayed");
     }
     store_writer.run();

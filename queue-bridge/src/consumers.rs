@@ -74,12 +74,12 @@ impl Consumers {
         all.insert(key.clone(), (now, delivered as u64));
     }
 
-    fn of(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
+    pub(crate) fn of(&self, subscription: SubscriptionRef<'_>, now: Timestamp) -> Vec<ConsumerBody> {
         let (wanted, all) = (subscription.to_id(), self.0.lock());
         let own = all.iter().filter(|((id, _), (last, _))| *id == wanted && now.since(*last) < CONSUMER_KEPT);
         let body_of = |((_, id), (last, delivered)): (&(_, ConsumerId), &(Timestamp, u64))| ConsumerBody {
             id: id.clone(),
-            idle_ms: u64::try_from(now.since(*last).as_millis()).unwrap_or(u64::MAX),
+            idle_ms: basics::unsigned_millis(now.since(*last)),
             delivered: *delivered,
         };
         let mut consumers: Vec<ConsumerBody> = own.map(body_of).collect();

@@ -75,7 +75,7 @@ struct Push {
     outage: Mutex<OutageDetector>,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 struct Pause {
     until: Instant,
     backoff: Backoff,
@@ -318,7 +318,7 @@ impl Push {
         held.until = now + length;
         drop(held);
         let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
-        let pause_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
+        let pause_ms = basics::unsigned_millis(length);
         tracing::warn!(topic, subscription, why, pause_ms, "a webhook is unreachable; its messages stay queued");
     }
 

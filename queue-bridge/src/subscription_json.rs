@@ -1,8 +1,9 @@
 //! Subscriptions and their settings in JSON, as requests change them and responses show them.
 
 use crate::api_error::ApiError;
+use crate::body::named;
 use crate::webhook::Webhook;
-use basics::Timestamp;
+use basics::{Timestamp, unsigned_millis};
 use queue_backend::{BackendKind, Capability};
 use queue_engine::{Filter, SubscriptionSettings, SubscriptionView, TopicPosition};
 use schemars::{JsonSchema, Schema};
@@ -78,14 +79,14 @@ pub(crate) struct ChangesBody {
     /// The maximum retry delay; initially 10 minutes.
     backoff_max_ms: Option<u64>,
     /// How long dead letters are kept before they are dropped and counted; initially 30 days.
-    dead_letter_retention_ms: Option<u64>,
+    pub(crate) dead_letter_retention_ms: Option<u64>,
     /// The size above which the oldest dead letters are dropped and counted; initially 1 GiB.
-    dead_letter_max_bytes: Option<u64>,
+    pub(crate) dead_letter_max_bytes: Option<u64>,
     #[schemars(with = "Option<Webhook>")]
     #[serde(deserialize_with = "named")]
-    push: Option<Option<Webhook>>,
+    pub(crate) push: Option<Option<Webhook>>,
     /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
-    start: Option<PlaceBody>,
+    pub(crate) start: Option<PlaceBody>,
 }
 
 /// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
@@ -120,20 +121,16 @@ pub(crate) enum PlaceBody {
     Named(String),
 }
 
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
-
 impl SettingsBody {
     fn new(settings: &SubscriptionSettings, backend: BackendKind) -> SettingsBody {
         let has_limits = backend.supports(Capability::DeadLetterLimits);
         SettingsBody {
             filter: settings.filter.as_ref().map(FilterBody::from),
             max_attempts: settings.attempts_max,
-            lease_ms: millis(settings.lease),
-            backoff_min_ms: millis(settings.backoff_min),
-            backoff_max_ms: millis(settings.backoff_max),
-            dead_letter_retention_ms: has_limits.then(|| millis(settings.dead_kept_for)),
+            lease_ms: unsigned_millis(settings.lease),
+            backoff_min_ms: unsigned_millis(settings.backoff_min),
+            backoff_max_ms: unsigned_millis(settings.backoff_max),
+            dead_letter_retention_ms: has_limits.then(|| unsigned_millis(settings.dead_kept_for)),
             dead_letter_max_bytes: has_limits.then_some(settings.dead_bytes_max),
             push: Webhook::from_note(&settings.note).map(Webhook::shown),
         }
@@ -141,7 +138,7 @@ impl SettingsBody {
 }
 
 impl ChangesBody {
-    fn apply(self, settings: &mut SubscriptionSettings) {
+    pub(crate) fn apply(self, settings: &mut SubscriptionSettings) {
         let changed = |new: Option<u64>, old: Duration| new.map_or(old, Duration::from_millis);
         if let Some(filter) = self.filter {
             settings.filter = filter.map(FilterBody::read);
@@ -195,7 +192,7 @@ impl FilterBody {
 }
 
 impl PlaceBody {
-    fn read(self) -> Result<TopicPosition, ApiError> {
+    pub(crate) fn read(self) -> Result<TopicPosition, ApiError> {
         match self {
             PlaceBody::Sequence(sequence) => Ok(TopicPosition::Sequence(sequence)),
             PlaceBody::Named(name) if name == "earliest" => Ok(TopicPosition::Earliest),
@@ -218,7 +215,7 @@ impl SubscriptionBody {
             depth: view.depth,
             in_flight: view.in_flight,
             dead_letters: view.dead,
-            oldest_age_ms: view.oldest_at.map(|at| millis(now.since(at))),
+            oldest_age_ms: view.oldest_at.map(|at| unsigned_millis(now.since(at))),
             next_sequence: backend.supports(Capability::SequencePositions).then_some(view.next_sequence),
             settings: SettingsBody::new(&view.settings, backend),
         }

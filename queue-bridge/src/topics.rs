@@ -3,6 +3,7 @@
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
 use crate::body;
+use crate::body::named;
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_topic};
@@ -18,7 +19,7 @@ use queue_backend::{BackendKind, Capability};
 use queue_engine::limits::DEFINITION_BYTES;
 use queue_engine::{Overflow, Page, PageSize, TopicSettings, TopicView};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use service::openapi::Operation;
 use std::time::Duration;
 
@@ -72,11 +73,6 @@ struct ChangesBody {
     overflow: Option<OverflowName>,
 }
 
-/// Reads a setting that `null` removes, as opposed to an omitted one.
-pub(crate) fn named<'de, T: Deserialize<'de>, D: Deserializer<'de>>(value: D) -> Result<Option<Option<T>>, D::Error> {
-    Option::deserialize(value).map(Some)
-}
-
 /// What happens at `max_bytes`. The default is `refuse`.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -101,7 +97,7 @@ impl ChangesBody {
 impl From<&TopicSettings> for SettingsBody {
     fn from(settings: &TopicSettings) -> SettingsBody {
         SettingsBody {
-            retention_ms: u64::try_from(settings.retention.as_millis()).unwrap_or(u64::MAX),
+            retention_ms: basics::unsigned_millis(settings.retention),
             max_bytes: settings.bytes_max,
             overflow: match settings.overflow {
                 Overflow::Refuse => OverflowName::Refuse,

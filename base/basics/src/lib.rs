@@ -33,6 +33,6 @@ pub use size::{ByteSize, GIB, KIB, MIB};
 pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 pub use tenant::{TenantId, TenantName, TenantNameError};
 pub use text_hash::{TextHash, TextHasher};
-pub use time::{Clock, Timestamp};
+pub use time::{Clock, Timestamp, millis, unsigned_millis};
 pub use token_bucket::{Allowance, TokenBucket};
 pub use try_sort::{try_sort_by, try_sort_unstable_by};

@@ -32,6 +32,12 @@ impl Timestamp {
         i64::try_from(nanos).ok().map(Timestamp)
     }
 
+    /// Whole milliseconds since 1970, rounded down.
+    #[inline]
+    pub fn as_millis(self) -> i64 {
+        self.0.div_euclid(1_000_000)
+    }
+
     /// The moment `later` after this one, or the last nameable one.
     pub fn saturating_add(self, later: Duration) -> Timestamp {
         let nanos = u64::try_from(later.as_nanos()).unwrap_or(u64::MAX);
@@ -63,6 +69,18 @@ impl fmt::Display for Timestamp {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&DateTime::from_timestamp_nanos(self.0).to_rfc3339_opts(SecondsFormat::AutoSi, true))
     }
+}
+
+/// The whole milliseconds of a duration, for arithmetic with [`Timestamp::as_millis`]. Saturates.
+#[inline]
+pub fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Like [`millis`], for unsigned fields of responses and logs.
+#[inline]
+pub fn unsigned_millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Where time comes from: the system's clock, or one that a test moves by hand.

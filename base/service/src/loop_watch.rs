@@ -105,7 +105,7 @@ impl LoopWatch {
     }
 
     fn tell(&self, stood: Duration, who: &'static str) {
-        let stood_ms = u64::try_from(stood.as_millis()).unwrap_or(u64::MAX);
+        let stood_ms = basics::unsigned_millis(stood);
         tracing::warn!(event_loop = self.name, stood_ms, who, "event loop stalled; connections are delayed");
     }
 }

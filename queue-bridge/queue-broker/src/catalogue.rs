@@ -5,7 +5,7 @@
 use crate::broker::{Destination, Queue};
 use crate::delays::Step;
 use crate::names;
-use basics::{TenantName, Timestamp};
+use basics::{TenantName, Timestamp, unsigned_millis};
 use queue_engine::{Filter, Name, SubscriptionId, SubscriptionSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -185,7 +185,6 @@ impl Catalogue {
 
 impl Subscription {
     pub(crate) fn to_change(&self) -> Change {
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let settings = &self.settings;
         Change::Subscription {
             tenant: self.id.tenant.to_string(),
@@ -197,9 +196,9 @@ impl Subscription {
             settings: StoredSettings {
                 filter: settings.filter.as_ref().map(StoredFilter::of),
                 max_attempts: settings.attempts_max,
-                lease_ms: millis(settings.lease),
-                backoff_min_ms: millis(settings.backoff_min),
-                backoff_max_ms: millis(settings.backoff_max),
+                lease_ms: unsigned_millis(settings.lease),
+                backoff_min_ms: unsigned_millis(settings.backoff_min),
+                backoff_max_ms: unsigned_millis(settings.backoff_max),
                 note: settings.note.clone(),
             },
         }

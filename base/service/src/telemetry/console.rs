@@ -69,7 +69,7 @@ impl<S: Subscriber> Layer<S> for Console {
 
 /// RFC 3339, always with three fractional digits, so that columns line up.
 fn in_milliseconds(time: Timestamp) -> String {
-    let millis = time.0.div_euclid(1_000_000);
+    let millis = time.as_millis();
     let seconds = Timestamp::from_seconds(millis.div_euclid(1_000)).to_string();
     format!("{}.{:03}Z", seconds.trim_end_matches('Z'), millis.rem_euclid(1_000))
 }

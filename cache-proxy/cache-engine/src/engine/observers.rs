@@ -46,7 +46,7 @@ impl Engine {
     /// There is no memory for more leases.
     pub fn lease(&mut self, caller: &Caller, key: &[u8], token: u64, time: Duration) -> Result<bool, CommandError> {
         let now = self.ctx.now_ms;
-        let ends_at = now.saturating_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+        let ends_at = now.saturating_add(basics::unsigned_millis(time));
         let given = self.ctx.leases.give((DatabaseId(caller.database), key), token, (now, ends_at));
         given.ok_or(CommandError::OutOfMemory)
     }

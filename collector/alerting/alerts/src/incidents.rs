@@ -97,10 +97,9 @@ pub(crate) fn labels_of(incident: &TrackedIncident) -> LabelSet {
 
 /// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
 pub(crate) fn alert_of(incident: &TrackedIncident, labels: LabelSet, base_url: &str, now: Timestamp) -> Alert {
-    let millis = |time: Timestamp| time.0.div_euclid(1_000_000);
-    let mut alert = Alert::raised(labels, millis(incident.opened), millis(now));
+    let mut alert = Alert::raised(labels, incident.opened.as_millis(), now.as_millis());
     if let Some(closed) = incident.closed {
-        alert.state = AlertState::Resolved { at_ms: millis(closed) };
+        alert.state = AlertState::Resolved { at_ms: closed.as_millis() };
     }
     let line = |finding: &Finding| {
         format!("{}, since {}", finding.headline(), Timestamp(finding.since().0 / 1_000_000_000 * 1_000_000_000))

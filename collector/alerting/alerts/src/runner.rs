@@ -432,7 +432,7 @@ impl Evaluator {
         };
         let querier = StoreQuerier { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
         let begun = clock.monotonic();
-        let evaluated = rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &querier, &mut |work| {
+        let evaluated = rules.evaluate(place, clock.now().as_millis(), &querier, &mut |work| {
             fleet.still(|| history.write(tenant, |sink| work(sink)));
         });
         // Cancelled queries are no failures, and their results are neither saved nor sent.
@@ -457,7 +457,7 @@ impl Evaluator {
 
     /// Ends the alerts of `own` that the collector with the rules `other` will never end.
     fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
-        let mut alerts = hand_over.ends(own, other, self.clock.now().0.div_euclid(1_000_000));
+        let mut alerts = hand_over.ends(own, other, self.clock.now().as_millis());
         alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
         self.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: self.external.url.clone() });
     }

@@ -17,7 +17,7 @@ use crate::limits::{
     SILENCES_KEPT_MAX,
 };
 use crate::tenant_label::{TENANT_LABEL, tenant_of};
-use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
+use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName, millis};
 use model::limits::REGEX_COST_MAX;
 use model::{LabelMatcher, LabelSet, LabelTest, regex_cost};
 use parking_lot::Mutex;
@@ -206,7 +206,7 @@ impl Silences {
     }
 
     pub fn now_ms(&self) -> i64 {
-        self.clock.now().0.div_euclid(1_000_000)
+        self.clock.now().as_millis()
     }
 
     /// Saves a silence. Blocks for the disk.
@@ -298,11 +298,6 @@ impl InEffect {
             })
         })
     }
-}
-
-/// Converts a duration to whole milliseconds.
-pub fn millis(duration: Duration) -> i64 {
-    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! The life cycle of one alert.
 
 use crate::url::url_query;
+use basics::millis;
 use model::LabelSet;
 use std::time::Duration;
 
@@ -185,8 +186,4 @@ pub fn fingerprint(labels: &LabelSet) -> u64 {
     let texts = labels.iter().flat_map(|(name, value)| [name, value]);
     let bytes = texts.flat_map(|text| text.bytes().chain([0xff]));
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
-}
-
-pub(crate) fn millis(duration: Duration) -> i64 {
-    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

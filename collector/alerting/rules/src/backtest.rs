@@ -12,7 +12,7 @@
 
 mod source;
 
-use crate::alert::{AlertState, millis};
+use crate::alert::AlertState;
 use crate::file::RuleFile;
 use crate::group::{Group, History, with};
 use crate::limits::BACKTEST_UNMATCHED_MAX;
@@ -21,6 +21,7 @@ use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_
 use crate::querier::Querier;
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::template::Expander;
+use basics::millis;
 use model::{LabelSet, QueryWatch};
 use promql::{Engine, Point, Series, Steps};
 use source::BacktestSource;

@@ -1,6 +1,6 @@
 //! Rules that are evaluated one after the other.
 
-use crate::alert::{Alert, AlertState, RESEND_INTERVAL, millis};
+use crate::alert::{Alert, AlertState, RESEND_INTERVAL};
 use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
@@ -8,6 +8,7 @@ use crate::querier::{Querier, number_of, points_of};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{KnownGroups, LateAlerts, Schedule, Search, Sequences};
 use crate::template::{Expander, External, Template};
+use basics::millis;
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
 use promql::{Point, Steps};

@@ -1,9 +1,9 @@
 //! Links from an alert to the web UI, with the fixed range of time in which it happened.
 
-use crate::alert::{Alert, AlertState, millis};
+use crate::alert::{Alert, AlertState};
 use crate::rule::RuleQuery;
 use crate::url::url_query;
-use basics::Timestamp;
+use basics::{Timestamp, millis};
 use model::Signal;
 
 /// A chart begins this long before its alert, to show what was normal.

@@ -3,9 +3,9 @@
 //! Rules go on with the data that is there, so new alerts fire. No alert ends, because its series may only be out of sight. A
 //! collector may be gone for good, so each absence holds alerts for a limited time. Every rule reports the absence as its error.
 
-use crate::alert::millis;
 use crate::group::Group;
 use crate::limits::MISSING_HOLD_MAX;
+use basics::millis;
 use std::collections::BTreeMap;
 
 /// The collectors whose data is missing, and since when, in milliseconds.

@@ -7,14 +7,14 @@
 
 pub(crate) mod store;
 
-use crate::alert::{AlertState, millis};
+use crate::alert::AlertState;
 use crate::file::{Problem, RuleFile};
 use crate::group::Group;
 use crate::limits::{TEST_EVALUATIONS_MAX, TEST_SAMPLES_MAX};
 use crate::notation::{documents, duration_of};
 use crate::querier::{Querier, points_of};
 use crate::template::External;
-use basics::Timestamp;
+use basics::{Timestamp, millis};
 use model::{LabelSet, NAME_LABEL, NativeHistogram, ResetHint};
 use promql::Query;
 use promql::notation::{self, Item};

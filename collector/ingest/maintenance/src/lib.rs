@@ -265,7 +265,7 @@ impl StorePlan {
 }
 
 fn millis_since(clock: &dyn Clock, begun: Duration) -> u64 {
-    u64::try_from(clock.monotonic().saturating_sub(begun).as_millis()).unwrap_or(u64::MAX)
+    basics::unsigned_millis(clock.monotonic().saturating_sub(begun))
 }
 
 #[cfg(test)]

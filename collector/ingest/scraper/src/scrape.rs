@@ -133,7 +133,7 @@ impl Scrapes {
                 let mut read = || {
                     self.cache.read(
                         (&page.body, page.syntax),
-                        millis(time),
+                        time.as_millis(),
                         (&target.job, &target.labels),
                         &mut scraped,
                     )
@@ -178,7 +178,7 @@ impl Scrapes {
         time: Timestamp,
         mut values: [f64; REPORT.len()],
     ) -> Result<(), StoreError> {
-        let time_ms = millis(time);
+        let time_ms = time.as_millis();
         self.cache.end_round(time_ms, &scraped.samples);
         let hash = scraped.metadata.hash();
         let is_known = self.metadata.is_some_and(|(known, sent)| known == hash && sent.elapsed() < METADATA_INTERVAL);
@@ -228,8 +228,4 @@ impl Scrapes {
             .map_err(|error| refused(&error))?;
         if receipt.rejected > 0 { Err(StoreError::Rejected(receipt.message)) } else { Ok(()) }
     }
-}
-
-fn millis(time: Timestamp) -> i64 {
-    time.0.div_euclid(1_000_000)
 }

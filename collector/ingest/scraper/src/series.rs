@@ -16,14 +16,13 @@ use crate::memory::{Charge, NoMemory};
 use crate::metadata::{Family, Metadata};
 use crate::relabel::{bytes_of, relabel_within};
 use crate::requests::LABEL_FRAME_BYTES_MAX;
-use basics::Reservation;
+use basics::{Reservation, millis};
 use codecs::exposition::{self, Line, Page, Syntax};
 use codecs::remote_write::MetricType;
 use codecs::remote_write::write::{SampleExemplar, push_labels};
 use model::NAME_LABEL;
 use std::collections::HashMap;
 use std::ops::Range;
-use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// What the room for one series takes besides its labels: its entry, and 17 bytes in each of two tables that may be 7/16 full.
@@ -352,10 +351,6 @@ impl SeriesCache {
     fn hash(&self, bytes: &[u8]) -> u64 {
         xxh3_64_with_seed(bytes, self.seed)
     }
-}
-
-fn millis(span: Duration) -> i64 {
-    i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
 /// Adds the labels of the target. Unless the page's labels are honoured, those in the way get the prefix `exported_`.

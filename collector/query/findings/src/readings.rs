@@ -348,7 +348,7 @@ impl Reader<'_> {
     /// so that the start of a finding does not move.
     fn series(&self, template: &str, steps: usize) -> Vec<Series> {
         let (start, end) = (self.inquiry.compared_from, self.inquiry.request.range.end.min(self.inquiry.guard.now()));
-        let (first_ms, last_ms) = (start.0.div_euclid(1_000_000), end.0.div_euclid(1_000_000));
+        let (first_ms, last_ms) = (start.as_millis(), end.as_millis());
         let step_ms =
             ((last_ms - first_ms) / i64::try_from(steps).unwrap_or(1) + STEP_MS_MIN / 2) / STEP_MS_MIN * STEP_MS_MIN;
         let step_ms = step_ms.max(STEP_MS_MIN);

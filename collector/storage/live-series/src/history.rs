@@ -150,7 +150,7 @@ impl Recorded {
                 labels.push((NAMES[1].clone(), hex::encode(exemplar.span_id).into()));
             }
             let labels = LabelSet::new(labels);
-            sink.append_exemplar(*number, &Exemplar { time_ms: millis(time), value: exemplar.value, labels });
+            sink.append_exemplar(*number, &Exemplar { time_ms: time.as_millis(), value: exemplar.value, labels });
         }
     }
 
@@ -275,10 +275,6 @@ pub(crate) fn record_point(
     };
     exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
     is_stored
-}
-
-pub(crate) fn millis(time: Timestamp) -> i64 {
-    time.0.div_euclid(1_000_000)
 }
 
 /// The placeholder for a series that the store refused.

@@ -1,7 +1,7 @@
 //! One series: what its points add up to.
 
 use crate::bounds::{Bounds, BoundsTable};
-use crate::history::{Recorded, Taken, form_of, millis};
+use crate::history::{Recorded, Taken, form_of};
 use crate::limits::{EXEMPLARS_MAX, FRESH, START_JITTER_MS};
 use crate::native::{KeptExemplar, Native};
 use crate::numbers;
@@ -118,8 +118,11 @@ impl PointTimes {
     /// A point without a time is at its arrival, and a start after its time is unknown.
     pub(crate) fn interval(self) -> Interval {
         let sent = Timestamp::from_unsigned_nanos(self.time).filter(|sent| sent.0 != 0);
-        let time_ms = millis(sent.unwrap_or(self.received));
-        Interval { start_ms: self.began().map(millis).filter(|start_ms| *start_ms <= time_ms).unwrap_or(0), time_ms }
+        let time_ms = sent.unwrap_or(self.received).as_millis();
+        Interval {
+            start_ms: self.began().map(Timestamp::as_millis).filter(|start_ms| *start_ms <= time_ms).unwrap_or(0),
+            time_ms,
+        }
     }
 }
 
@@ -197,7 +200,9 @@ impl Series {
             None => None,
         };
         self.add(value, times, bounds);
-        taken.unwrap_or(Taken::Newest { zero_at_ms: times.began().map(millis).filter(|_| self.born != born) })
+        taken.unwrap_or(Taken::Newest {
+            zero_at_ms: times.began().map(Timestamp::as_millis).filter(|_| self.born != born),
+        })
     }
 
     /// The start and the time of the newest point.

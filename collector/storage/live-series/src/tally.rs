@@ -1,6 +1,5 @@
 //! The totals that the history has of a series that is counted from spans or log records.
 
-use crate::history::millis;
 use crate::limits::{FORGET_AFTER, KEEP_ALIVE_MS};
 use crate::native::{Growth, Native};
 use crate::series::SeriesValue;
@@ -51,7 +50,7 @@ impl Tally {
 
     /// The times of the empty corrections that keep a series from vanishing after a late count, as its totals would have.
     pub(crate) fn keep_alive(&mut self, slot_ms: i64, until_ms: i64) -> impl Iterator<Item = i64> + use<> {
-        let until_ms = until_ms.min(slot_ms.saturating_add(millis(Timestamp(0).saturating_add(FORGET_AFTER))));
+        let until_ms = until_ms.min(slot_ms.saturating_add(basics::millis(FORGET_AFTER)));
         let (first_ms, last_ms) = self.kept_alive_ms;
         let is_joined = slot_ms <= last_ms && until_ms >= first_ms;
         self.kept_alive_ms =

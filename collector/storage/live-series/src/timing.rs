@@ -3,7 +3,6 @@
 //! Exporters always hold their data for some seconds. If that counted at its own time, every rate would sag at its right edge. So
 //! recent data counts on arrival, unless its service is catching up: then the end of the backlog would be a spike.
 
-use crate::history::millis;
 use crate::limits::{
     BACKLOG_AGE, CATCHING_UP_FOR, COUNTED_SERVICES_MAX, LATE_SERVICE_AFTER, LIVE_AGE, LIVE_AGE_WHILE_CATCHING_UP,
     OVERFLOWS_MAX,
@@ -24,7 +23,7 @@ pub(crate) enum Timing {
 
 impl Timing {
     pub(crate) fn late(time: Timestamp, is_scraped: bool) -> Timing {
-        let slot = millis(time).div_euclid(Sample::CORRECTION_SLOT_MS);
+        let slot = time.as_millis().div_euclid(Sample::CORRECTION_SLOT_MS);
         Timing::Late { slot_ms: (slot + 1) * Sample::CORRECTION_SLOT_MS - 1, is_scraped }
     }
 }

@@ -167,7 +167,7 @@ impl SeriesSnapshot {
     ) -> Result<impl Iterator<Item = (u32, &LiveSeriesPart)>, SeriesError> {
         let SeriesSelection { first_ms, last_ms, .. } = *selection;
         let meets = move |entry: &PartEntry| {
-            millis(entry.time_min.0) <= last_ms && millis(entry.time_max.0) >= first_ms && first_ms <= last_ms
+            entry.time_min.as_millis() <= last_ms && entry.time_max.as_millis() >= first_ms && first_ms <= last_ms
         };
         for entry in self.quarantined.iter().filter(|entry| meets(entry)) {
             self.miss(missing(entry, "were damaged and are in quarantine"))?;
@@ -426,8 +426,4 @@ fn without_paths(error: &PartError) -> String {
         PartError::Version { .. } => "a newer version wrote them".to_owned(),
         PartError::Malformed { .. } | PartError::Parquet { .. } => "they are damaged".to_owned(),
     }
-}
-
-fn millis(nanos: i64) -> i64 {
-    nanos.div_euclid(1_000_000)
 }

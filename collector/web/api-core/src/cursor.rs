@@ -43,7 +43,7 @@ impl CursorCodec {
             return cursor.after.get(&self.own).filter(|sequence| **sequence > 0).map(u64::to_string);
         }
         let sequences = cursor.after.iter().map(|(collector, sequence)| format!("{collector}.{sequence}"));
-        let since = cursor.since.map(|since| format!("t{}", since.0.div_euclid(1_000_000)));
+        let since = cursor.since.map(|since| format!("t{}", since.as_millis()));
         Some(sequences.chain(since).collect::<Vec<_>>().join("_")).filter(|text| !text.is_empty())
     }
 

@@ -20,7 +20,7 @@ const SAMPLES_PER_PIECE: usize = 64;
 const CUSTOM_SCHEMA: i64 = -53;
 
 fn selection(range: TimeRange) -> SeriesSelection {
-    let ms = |time: Timestamp| time.0.div_euclid(1_000_000);
+    let ms = |time: Timestamp| time.as_millis();
     let first_ms = ms(range.start.saturating_sub(INCIDENT_METRICS_LEAD));
     SeriesSelection { matchers: Vec::new(), first_ms, last_ms: ms(range.end) }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// Builds the body for version 2 of Alertmanager's API.
 pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url: &str) -> Value {
-    let timeout_ms = i64::try_from(timeout.as_millis()).unwrap_or(i64::MAX);
+    let timeout_ms = basics::millis(timeout);
     let one = |alert: &Alert| {
         let last_ms = match alert.state {
             AlertState::Resolved { at_ms } => at_ms,

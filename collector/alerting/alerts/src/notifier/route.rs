@@ -11,8 +11,8 @@
 //! Start at [`Router::select`].
 
 use super::AlertBatch;
-use crate::silences::millis;
 use crate::tenant_label::TENANT_LABEL;
+use basics::millis;
 use model::LabelSet;
 use rules::{Alert, AlertState};
 use std::collections::{BTreeMap, BTreeSet};

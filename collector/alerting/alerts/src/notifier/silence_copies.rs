@@ -8,8 +8,8 @@
 
 use super::{AlertReceivers, DEADLINE, REASON_BYTES_MAX, Receiver, ReceiverKind};
 use crate::limits::{FOREIGN_SILENCES_BYTES_MAX, FOREIGN_SILENCES_MAX, SILENCE_KEPT};
-use crate::silences::{InEffect, Matcher, Matchers, Silence, Silences, millis};
-use basics::{TenantName, Timestamp, error_chain};
+use crate::silences::{InEffect, Matcher, Matchers, Silence, Silences};
+use basics::{TenantName, Timestamp, error_chain, millis};
 use bytes::Bytes;
 use http::{Method, Request};
 use http_body_util::{BodyExt, Full, Limited};
@@ -101,7 +101,7 @@ fn matchers_of_copy(tenant: &TenantName, silence: &Silence) -> Vec<Matcher> {
 }
 
 fn unix_ms(text: &str) -> Option<i64> {
-    Timestamp::parse_rfc3339(text).map(|time| time.0.div_euclid(1_000_000))
+    Timestamp::parse_rfc3339(text).map(|time| time.as_millis())
 }
 
 impl Listed {

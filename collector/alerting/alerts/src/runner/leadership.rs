@@ -150,14 +150,14 @@ impl Leadership {
 
 impl Leased {
     fn now_ms(&self) -> i64 {
-        self.resources.clock.now().0.div_euclid(1_000_000)
+        self.resources.clock.now().as_millis()
     }
 
     fn note_missing(&mut self) {
         let (all, now_ms) = (self.resources.missing.within(TimeRange::ALL), self.now_ms());
         let named = all.iter().map(|missing| {
             let whose = format!("collector {}", missing.collector);
-            (whose, missing.since.map(|since| since.0.div_euclid(1_000_000)))
+            (whose, missing.since.map(|since| since.as_millis()))
         });
         self.missing.update(named, now_ms);
     }

@@ -61,7 +61,7 @@ impl NewRule {
         }
         search_lang::parse(q, present)
             .map_err(|error| ApiError::new(error.class(), error.message).in_query(error.span, error.suggestion))?;
-        let saved_ms = now.0.div_euclid(1_000_000);
+        let saved_ms = now.as_millis();
         let rule = SavedRule { name, signal, q: q.to_owned(), above, window_minutes, service, by, saved_ms };
         // The two pipes must be all that there are, and must not have become part of the caller's text.
         if !search_lang::parse_pipeline(&rule.search(), present).is_ok_and(|(_, pipes)| pipes.len() == 2) {

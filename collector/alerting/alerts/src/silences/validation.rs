@@ -1,11 +1,11 @@
 //! Validates a silence that a caller wants to add.
 
-use super::{Matcher, Matchers, Silence, millis};
+use super::{Matcher, Matchers, Silence};
 use crate::limits::{
     AUTHOR_CHARS_MAX, SILENCE_DURATION_MAX, SILENCE_MATCHERS_MAX, SILENCE_REASON_CHARS_MAX, SILENCE_REGEXES_MAX,
     SILENCE_TEXT_BYTES_MAX,
 };
-use basics::Timestamp;
+use basics::{Timestamp, millis};
 use model::LabelSet;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -37,7 +37,7 @@ impl NewSilence {
             (Some(duration), None) => {
                 basics::quantity::parse_duration_ms::<i64>(duration).ok().map(|ms| now_ms.saturating_add(ms))
             }
-            (None, Some(until)) => Timestamp::parse_rfc3339(until).map(|time| time.0.div_euclid(1_000_000)),
+            (None, Some(until)) => Timestamp::parse_rfc3339(until).map(|time| time.as_millis()),
             (None, None) | (Some(_), Some(_)) => None,
         };
         let ends_ms = ends_ms.filter(|ends_ms| (now_ms + 1..=now_ms + millis(SILENCE_DURATION_MAX)).contains(ends_ms));

@@ -5,11 +5,11 @@
 //! sees that history.
 
 use super::{Archive, rules_of, times_of};
-use crate::alert::millis;
 use crate::file::RuleFile;
 use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
 use crate::rule::{RuleKind, RuleQuery};
 use crate::search::{KnownGroups, Search, Table};
+use basics::millis;
 use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
 use parking_lot::{Mutex, MutexGuard};

@@ -1,13 +1,13 @@
 //! The state of alerts as bytes. docs/formats/alerts.md draws them.
 
 use super::RuleSet;
-use crate::alert::{Alert, AlertState, millis};
+use crate::alert::{Alert, AlertState};
 use crate::group::{Group, History};
 use crate::limits::STATE_BYTES_MAX;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind};
 use crate::search::Sequences;
 use crate::template::Template;
-use basics::{ByteReader, StateFormat, StateLayout};
+use basics::{ByteReader, StateFormat, StateLayout, millis};
 use model::{CollectorId, LabelSet};
 use std::collections::BTreeSet;
 use std::time::Duration;

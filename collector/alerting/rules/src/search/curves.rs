@@ -1,8 +1,8 @@
 //! The values of a search over a range of time, for a chart.
 
 use super::{Records, Search, Table};
-use crate::alert::millis;
 use crate::limits::{BACKTEST_WINDOW_STEPS_MAX, CURVE_POINTS, CURVE_QUERIES};
+use basics::millis;
 use model::LabelSet;
 use std::collections::BTreeMap;
 use std::ops::Range;

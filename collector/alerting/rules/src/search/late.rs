@@ -8,11 +8,10 @@
 //! Start at [`LateAlerts::update`].
 
 use super::{Arrivals, Records, Search, SearchRequest, Sequences, Table, count_by, is_of_one_row};
-use crate::alert::millis;
 use crate::limits::{BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
 use crate::limits::{LATE_PERIODS_MAX, LATE_SHARE_OF_WINDOW, LATE_STREAKS_MAX, LATE_TIME_MAX};
 use crate::querier::Querier;
-use basics::Timestamp;
+use basics::{Timestamp, millis};
 use model::{Field, LabelSet, Pipe, SortKey, StatGroup, TimeRange, TimeStep};
 use promql::Point;
 use std::collections::BTreeMap;
@@ -94,7 +93,7 @@ impl LateAlerts {
         querier: &dyn Querier,
     ) -> Result<(), String> {
         let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(()) };
-        let now_ms = current.range.end.0.div_euclid(1_000_000);
+        let now_ms = current.range.end.as_millis();
         // Every exporter is some seconds behind, which must not cost further scans.
         let tolerated = schedule.interval + search.window / LATE_SHARE_OF_WINDOW;
         let before = current.range.start.max(current.range.end.saturating_sub(tolerated));
@@ -179,7 +178,7 @@ fn periods(
     let table = records.search(&SearchRequest { pipes, ..late })?;
     let mut periods: Vec<Range<i64>> = Vec::new();
     for start in table.rows.iter().filter_map(|row| Timestamp::parse_rfc3339(&row.first()?.text)) {
-        let (start_ms, is_full) = (start.0.div_euclid(1_000_000), periods.len() == LATE_PERIODS_MAX);
+        let (start_ms, is_full) = (start.as_millis(), periods.len() == LATE_PERIODS_MAX);
         match periods.last_mut().filter(|newer| is_full || newer.start - (start_ms + width_ms) <= 2 * window_ms) {
             Some(newer) => newer.start = start_ms,
             None => periods.push(start_ms..start_ms + width_ms),

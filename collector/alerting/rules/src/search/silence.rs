@@ -7,8 +7,8 @@
 use super::{
     Arrivals, GroupTexts, Records, Role, Search, SearchRequest, Sequences, Table, columns_of, is_aggregate, label_name,
 };
-use crate::alert::millis;
 use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
+use basics::millis;
 use model::{Comparison, Field, Filter, LabelSet, Literal, Pipe, TextTarget, TimeRange};
 use std::collections::BTreeMap;
 
@@ -127,7 +127,7 @@ impl KnownGroups {
         alerted: impl Iterator<Item = GroupTexts>,
         records: &dyn Records,
     ) -> Result<Table, String> {
-        let (retention, now_ms) = (request.group_retention, request.range.end.0.div_euclid(1_000_000));
+        let (retention, now_ms) = (request.group_retention, request.range.end.as_millis());
         if retention.is_zero() {
             return records.search(&request);
         }

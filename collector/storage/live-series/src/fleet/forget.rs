@@ -4,7 +4,7 @@
 
 use super::LiveSeries;
 use crate::collector_label::labelled;
-use crate::history::{Recorded, SeriesName, millis};
+use crate::history::{Recorded, SeriesName};
 use crate::labels::{pairs, unescaped};
 use crate::series::{Series, SeriesValue};
 use crate::table::Table;
@@ -45,10 +45,12 @@ impl LiveSeries {
         self.change(&self.table(tenant), |table| {
             table.forget_series(&mut |named, series| {
                 series.tally.is_some()
-                    && range_ms.contains(&millis(series.seen))
+                    && range_ms.contains(&series.seen.as_millis())
                     && ends(labelled(&named.whole_labels(), collector))
             });
-            for (_, source) in table.sources.iter_mut().filter(|(_, source)| range_ms.contains(&millis(source.seen))) {
+            for (_, source) in
+                table.sources.iter_mut().filter(|(_, source)| range_ms.contains(&source.seen.as_millis()))
+            {
                 if ends(
                     SeriesName { family: "target_info", source: &source.labels, labels: &source.info }.whole_labels(),
                 ) {
@@ -112,7 +114,7 @@ fn time_of(series: &Series) -> Timestamp {
 }
 
 fn is_in_range(selection: &SeriesSelection, time: Timestamp) -> bool {
-    (selection.first_ms..=selection.last_ms).contains(&millis(time))
+    (selection.first_ms..=selection.last_ms).contains(&time.as_millis())
 }
 
 fn matches(selection: &SeriesSelection, metric: &str, labels: [&str; 2]) -> bool {

@@ -5,7 +5,6 @@
 //!
 //! Start at [`Table::note_sender`].
 
-use crate::history::millis;
 use crate::labels::{pairs, unescaped};
 use crate::limits::{DIFFERING_ATTRIBUTES_MAX, TWO_WRITERS_SHOWN_FOR, TWO_WRITERS_SHOWN_MAX};
 use crate::series::{PointTimes, Sender};
@@ -68,7 +67,7 @@ impl Table {
         let is_simultaneous = times.time != 0 && times.time == series.time;
         let has_returned = variants.is_some_and(|(earlier, current)| {
             if times.time < series.time {
-                times.interval().time_ms > millis(earlier.since)
+                times.interval().time_ms > earlier.since.as_millis()
             } else {
                 current.ordinal < earlier.ordinal
             }

@@ -15,7 +15,7 @@ mod shares;
 pub use shares::{OTHER, Overflow};
 pub(crate) use shares::{Shares, Tier};
 
-use crate::history::{SeriesName, millis};
+use crate::history::SeriesName;
 use crate::labels::push_label;
 use crate::limits::{
     ALL_EXEMPLARS_EVERY, COUNTED_SERIES_BYTES, FORGET_AFTER, LATE_COUNTS_MAX, RECORD_EVERY, SHARE_BYTES_PER_KEEP_ALIVE,
@@ -195,7 +195,7 @@ impl Table {
             return;
         };
         let before = series.bytes();
-        (series.born, series.since_ms, series.seen, series.is_repeated) = (born, millis(born), received, false);
+        (series.born, series.since_ms, series.seen, series.is_repeated) = (born, born.as_millis(), received, false);
         series.value = match kind {
             FamilyKind::Histogram => SeriesValue::Native(Box::new(Native::for_spans())),
             FamilyKind::Gauge | FamilyKind::Counter | FamilyKind::Summary => SeriesValue::Number(0.0, None),
@@ -206,7 +206,7 @@ impl Table {
         if let Some(tally) = &mut series.tally {
             tally.is_replayed = self.counting.is_replaying;
             if tally.since_ms == 0 {
-                tally.since_ms = millis(received) & !1;
+                tally.since_ms = received.as_millis() & !1;
             }
         }
         self.bytes += series.bytes() - before;
@@ -284,7 +284,7 @@ impl Table {
         }
         // Totals have even times and corrections odd ones, so neither replaces the other. The millisecond before a total must not
         // end a slot either.
-        let time_ms = millis(now) & !1;
+        let time_ms = now.as_millis() & !1;
         let time_ms = if time_ms % Sample::CORRECTION_SLOT_MS == 0 { time_ms + 2 } else { time_ms };
         for (_, series) in self.series.iter_mut().filter(|(_, series)| series.tally.is_some()) {
             let Some(family) = self.families.get(series.family) else { continue };
@@ -333,7 +333,7 @@ fn record_late_of(
         }
         let delta = correction(delta, family.kind);
         recorded.record_whole(&named, correction_at(slot_ms, &delta), sink);
-        let until_ms = (keep_alives < keep_alives_max).then(|| millis(*born));
+        let until_ms = (keep_alives < keep_alives_max).then(|| born.as_millis());
         for time_ms in until_ms.map(|until_ms| tally.keep_alive(slot_ms, until_ms)).into_iter().flatten() {
             keep_alives += 1;
             recorded.record_whole(&named, correction_at(time_ms, &Arc::new(delta.emptied())), sink);

@@ -1,7 +1,7 @@
 //! Writes the `target_info` series of each source to the history.
 
 use super::Table;
-use crate::history::{Recorded, SeriesName, millis};
+use crate::history::{Recorded, SeriesName};
 use crate::limits::STALE_AFTER;
 use crate::series::SeriesValue;
 use basics::Timestamp;
@@ -21,10 +21,10 @@ impl Table {
             self.bytes = self.bytes.saturating_sub(replaced.len() as u64);
             if !replaced.is_empty() && replaced != source.info {
                 // Another source may continue the series of an undivided one, and its sample must not be overwritten.
-                record(&replaced, STALE, millis(now) - i64::from(source.is_undivided));
+                record(&replaced, STALE, now.as_millis() - i64::from(source.is_undivided));
             }
             if source.seen >= oldest && !source.info.is_empty() {
-                record(&source.info, 1.0, millis(now));
+                record(&source.info, 1.0, now.as_millis());
                 source.is_recorded = true;
             }
         }

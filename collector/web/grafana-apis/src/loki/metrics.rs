@@ -60,8 +60,7 @@ fn answered(
         counted.cut_short.map_or(Ok(counted), |reason| Err(stopped(Stop::CutShort(reason))))
     };
     let counts = metric.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
-    let (first_ms, step_ms) =
-        (steps.first_end.0.div_euclid(1_000_000), i64::try_from(steps.step.as_millis()).unwrap_or(1));
+    let (first_ms, step_ms) = (steps.first_end.as_millis(), i64::try_from(steps.step.as_millis()).unwrap_or(1));
     let steps = Steps { first_ms, last_ms: first_ms + step_ms * i64::from(steps.count - 1), step_ms };
     // A value must not outlast its step.
     let settings = Settings { lookback_ms: 1, ..Settings::default() };

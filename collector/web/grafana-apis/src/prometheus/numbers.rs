@@ -40,7 +40,7 @@ pub(crate) fn time_ms(text: &str, now: Timestamp) -> Option<i64> {
         Err(_) if text.starts_with("-292273086") => Some(i64::MIN / 2),
         Err(_) if text.starts_with("292277025") => Some(i64::MAX / 2),
         // As in every other query here: `-1h` and `now` too.
-        Err(_) => search_lang::parse_time(text, Present::from(now)).map(|time| time.0.div_euclid(1_000_000)),
+        Err(_) => search_lang::parse_time(text, Present::from(now)).map(|time| time.as_millis()),
     }
 }
 

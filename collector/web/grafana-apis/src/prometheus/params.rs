@@ -128,7 +128,7 @@ impl Params {
         now: Timestamp,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<SeriesSelection>, PrometheusError> {
-        let now_ms = now.0.div_euclid(1_000_000);
+        let now_ms = now.as_millis();
         let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
         let last_ms = self.time("end", now)?.unwrap_or(i64::MAX / 2).max(now_ms);
         let select = |matchers: Vec<LabelMatcher>| SeriesSelection { matchers, first_ms, last_ms };

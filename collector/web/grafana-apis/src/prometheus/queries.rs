@@ -22,7 +22,7 @@ pub(crate) async fn instant(
 ) -> Result<BufferedResponse, PrometheusError> {
     let work = |ctx: &QueryContext<'_>, params: &Params| {
         let now = ctx.state.clock.now();
-        let time_ms = params.time("time", now)?.unwrap_or(now.0.div_euclid(1_000_000));
+        let time_ms = params.time("time", now)?.unwrap_or(now.as_millis());
         ctx.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
         answered(ctx, params, None, |engine, query| engine.instant(query, time_ms))
     };

@@ -43,7 +43,7 @@ impl SeriesTombstone {
     }
 
     fn times_ms(&self) -> (i64, i64) {
-        (self.entry.time_min.0.div_euclid(1_000_000), self.entry.time_max.0.div_euclid(1_000_000))
+        (self.entry.time_min.as_millis(), self.entry.time_max.as_millis())
     }
 }
 

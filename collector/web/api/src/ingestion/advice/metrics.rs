@@ -52,7 +52,7 @@ pub(super) fn all(ctx: &QueryContext<'_>) -> Vec<Advice> {
 fn evaluate(ctx: &QueryContext<'_>, tenant: TenantId, query: &str) -> Vec<Point> {
     let (source, watch) = (ctx.state.metrics.history.snapshot(tenant), ctx.guard.for_series());
     let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &Settings::default() };
-    let now_ms = ctx.state.clock.now().0.div_euclid(1_000_000);
+    let now_ms = ctx.state.clock.now().as_millis();
     match Query::parse(query).and_then(|query| engine.instant(&query, now_ms)).map(|output| output.value) {
         Ok(Value::Vector(points)) => points,
         _ => Vec::new(),
