@@ -13,448 +13,254 @@ use forwarder::ForwardRoute;
 use pipeline::{AccountView, Ingest, Telemetry, TelemetryLog};
 use record_store::RecordStore;
 use replication::Publisher;
+use service::Registry;
 use service::metrics::Samples;
-use service::{MetricDef, Registry};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Every metric of the collector.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Metric {
-    /// Ledger: records in acknowledged requests.
-    ReceivedRecords,
-    /// Ledger: records that can be searched.
-    StoredRecords,
-    /// Ledger: records that were reported to their senders as rejected.
-    RejectedRecords,
-    /// Ledger: records that were acknowledged and are not stored.
-    DroppedRecords,
-    /// Ledger: records on their way to the store.
-    InFlightRecords,
-    /// Secrets that a rule masked.
-    MaskedValues,
-    /// Records that a rule dropped.
-    RuleDroppedRecords,
-    /// Requests refused as a whole.
-    RefusedRequests,
-    /// Their bytes.
-    RefusedBytes,
-    /// Requests recognised as retries.
-    Retries,
-    /// Acknowledged requests that wait for the writer of the store.
-    QueuedRequests,
-    /// Log: space of the live segments.
-    WalUsedBytes,
-    /// Log: the most they may take.
-    WalLimitBytes,
-    /// Log: entries made durable.
-    WalEntries,
-    /// Log: syncs.
-    WalSyncs,
-    /// Log: failed writes and syncs.
-    WalFailures,
-    /// Log: entries found lost.
-    WalLostEntries,
-    /// Log: damaged files kept for the operator.
-    WalQuarantinedBytes,
-    /// Log: its condition.
-    WalConditionInfo,
-    /// Replay: entries left to read.
-    ReplayLeftEntries,
-    /// Head: records.
-    HeadRecords,
-    /// Head: batches.
-    HeadBatches,
-    /// Head: bytes held.
-    HeadMemoryBytes,
-    /// Head: bytes beyond the budget.
-    HeadUnchargedBytes,
-    /// Parts: how many.
-    Parts,
-    /// Parts: their records.
-    PartRecords,
-    /// Parts: bytes of their files.
-    PartBytes,
-    /// Parts: how many are in quarantine.
-    QuarantinedParts,
-    /// Parts: how many have a damaged index.
-    DamagedIndexes,
-    /// Records deleted and not removed yet.
-    HiddenRecords,
-    /// Parts: days until their space is used up.
-    StorageLeftDays,
-    /// Fleet: series in memory.
-    FleetSeries,
-    /// Fleet: their memory.
-    FleetMemoryBytes,
-    /// Fleet: points that are not shown.
-    FleetLeftOutPoints,
-    /// Fleet: points that show two writers of one series.
-    FleetFurtherWriterPoints,
-    /// Fleet: points that show two resources in one series.
-    FleetCollidingPoints,
-    /// Fleet: records that were counted as `(other)`.
-    FleetOtherRecords,
-    /// Records stored in ClickHouse.
-    ClickHouseRecords,
-    /// Failed attempts to store there.
-    ClickHouseFailures,
-    /// How far ClickHouse is behind the write-ahead log.
-    ClickHouseLagSeconds,
-    /// Forwarded requests, by outcome.
-    ForwardedRequests,
-    /// Requests waiting to be forwarded.
-    ForwardWaitingRequests,
-    /// Refused requests that are kept for a destination.
-    ForwardKeptRequests,
-    /// Alerts for a receiver, by outcome.
-    NotifiedAlerts,
-    /// Alerts waiting to be sent.
-    WaitingAlerts,
-    /// Refused alerts that are kept.
-    KeptAlerts,
-    /// Bucket: requests.
-    BucketRequests,
-    /// Bucket: requests that failed.
-    BucketFailures,
-    /// Bucket: bytes read and written.
-    BucketBytes,
-    /// Bucket: disk space of the cache.
-    BucketCacheBytes,
-    /// Bucket: blocks that were requested from the cache.
-    BucketCacheRequests,
-    /// Publishing: bytes that wait for the bucket.
-    UnpublishedBytes,
-    /// Publishing: time since the bucket had everything.
-    PublishLagSeconds,
-    /// ClickHouse: requests that another collector had stored.
-    ClickHouseRetries,
-    /// ClickHouse: collectors whose data is overdue.
-    MissingCollectors,
-}
+// The label sets that several metrics share.
+const ACCOUNT: &[&str] = &["tenant", "signal"];
+const ACCOUNT_REASON: &[&str] = &["tenant", "signal", "reason"];
+const ACCOUNT_RULE: &[&str] = &["tenant", "signal", "rule"];
+const SIGNAL: &[&str] = &["signal"];
 
-impl Metric {
-    /// All metrics, in the order of the documentation page.
-    pub const ALL: [Metric; 55] = [
-        Metric::ReceivedRecords,
-        Metric::StoredRecords,
-        Metric::RejectedRecords,
-        Metric::DroppedRecords,
-        Metric::InFlightRecords,
-        Metric::MaskedValues,
-        Metric::RuleDroppedRecords,
-        Metric::RefusedRequests,
-        Metric::RefusedBytes,
-        Metric::Retries,
-        Metric::QueuedRequests,
-        Metric::WalUsedBytes,
-        Metric::WalLimitBytes,
-        Metric::WalEntries,
-        Metric::WalSyncs,
-        Metric::WalFailures,
-        Metric::WalLostEntries,
-        Metric::WalQuarantinedBytes,
-        Metric::WalConditionInfo,
-        Metric::ReplayLeftEntries,
-        Metric::HeadRecords,
-        Metric::HeadBatches,
-        Metric::HeadMemoryBytes,
-        Metric::HeadUnchargedBytes,
-        Metric::Parts,
-        Metric::PartRecords,
-        Metric::PartBytes,
-        Metric::QuarantinedParts,
-        Metric::DamagedIndexes,
-        Metric::HiddenRecords,
-        Metric::StorageLeftDays,
-        Metric::FleetSeries,
-        Metric::FleetMemoryBytes,
-        Metric::FleetLeftOutPoints,
-        Metric::FleetFurtherWriterPoints,
-        Metric::FleetCollidingPoints,
-        Metric::FleetOtherRecords,
-        Metric::ClickHouseRecords,
-        Metric::ClickHouseFailures,
-        Metric::ClickHouseLagSeconds,
-        Metric::ForwardedRequests,
-        Metric::ForwardWaitingRequests,
-        Metric::ForwardKeptRequests,
-        Metric::NotifiedAlerts,
-        Metric::WaitingAlerts,
-        Metric::KeptAlerts,
-        Metric::BucketRequests,
-        Metric::BucketFailures,
-        Metric::BucketBytes,
-        Metric::BucketCacheBytes,
-        Metric::BucketCacheRequests,
-        Metric::UnpublishedBytes,
-        Metric::PublishLagSeconds,
-        Metric::ClickHouseRetries,
-        Metric::MissingCollectors,
-    ];
-
-    /// Name, meaning, kind and labels.
-    pub const fn def(self) -> MetricDef {
-        const ACCOUNT: &[&str] = &["tenant", "signal"];
-        const ACCOUNT_REASON: &[&str] = &["tenant", "signal", "reason"];
-        const ACCOUNT_RULE: &[&str] = &["tenant", "signal", "rule"];
-        const SIGNAL: &[&str] = &["signal"];
-        match self {
-            Metric::ReceivedRecords => MetricDef::counter(
-                "outrigger_received_records_total",
-                "Records in acknowledged requests; always stored + rejected + dropped + in flight.",
-                ACCOUNT,
-            ),
-            Metric::StoredRecords => {
-                MetricDef::counter("outrigger_stored_records_total", "Records that can be searched.", ACCOUNT)
-            }
-            Metric::RejectedRecords => MetricDef::counter(
-                "outrigger_rejected_records_total",
-                "Records that were reported to their sender as rejected.",
-                ACCOUNT_REASON,
-            ),
-            Metric::DroppedRecords => MetricDef::counter(
-                "outrigger_dropped_records_total",
-                "Records that were acknowledged but not stored. Any reason other than `rule`, `duplicate` and `series_limit` indicates a problem.",
-                ACCOUNT_REASON,
-            ),
-            Metric::InFlightRecords => MetricDef::gauge(
-                "outrigger_in_flight_records",
-                "Records that are durable but not searchable yet.",
-                ACCOUNT,
-            ),
-            Metric::MaskedValues => MetricDef::counter(
-                "outrigger_masked_values_total",
-                "Secrets that a preset or rule of collector.mask has masked.",
-                ACCOUNT_RULE,
-            ),
-            Metric::RuleDroppedRecords => MetricDef::counter(
-                "outrigger_rule_dropped_records_total",
-                "Records that a rule of collector.mask.drop has dropped.",
-                ACCOUNT_RULE,
-            ),
-            Metric::RefusedRequests => MetricDef::counter(
-                "outrigger_refused_requests_total",
-                "Requests refused entirely, without storing any record.",
-                ACCOUNT_REASON,
-            ),
-            Metric::RefusedBytes => MetricDef::counter(
-                "outrigger_refused_bytes_total",
-                "Bytes of refused requests, as far as they were read.",
-                ACCOUNT_REASON,
-            ),
-            Metric::Retries => MetricDef::counter(
-                "outrigger_retried_requests_total",
-                "Duplicate requests within ten minutes; each gets the original response and is stored once.",
-                ACCOUNT,
-            ),
-            Metric::QueuedRequests => MetricDef::gauge(
-                "outrigger_queued_requests",
-                "Acknowledged requests waiting for the store writer.",
-                &[],
-            ),
-            Metric::WalUsedBytes => MetricDef::gauge(
-                "outrigger_wal_used_bytes",
-                "Disk space of the live segments of the write-ahead log.",
-                &[],
-            ),
-            Metric::WalLimitBytes => MetricDef::gauge(
-                "outrigger_wal_limit_bytes",
-                "Maximum disk space for the write-ahead log; requests are refused beyond this limit.",
-                &[],
-            ),
-            Metric::WalEntries => {
-                MetricDef::counter("outrigger_wal_entries_total", "Entries made durable; each is one request.", &[])
-            }
-            Metric::WalSyncs => MetricDef::counter(
-                "outrigger_wal_syncs_total",
-                "Syncs of the write-ahead log; each makes all waiting entries durable.",
-                &[],
-            ),
-            Metric::WalFailures => MetricDef::counter(
-                "outrigger_wal_failures_total",
-                "Writes and syncs of the write-ahead log that failed.",
-                &[],
-            ),
-            Metric::WalLostEntries => MetricDef::counter(
-                "outrigger_wal_lost_entries_total",
-                "Acknowledged entries that cannot be read because of damage. Any value above 0 indicates data loss.",
-                &[],
-            ),
-            Metric::WalQuarantinedBytes => MetricDef::gauge(
-                "outrigger_wal_quarantined_bytes",
-                "Damaged write-ahead log files that are kept for inspection.",
-                &[],
-            ),
-            Metric::WalConditionInfo => MetricDef::gauge(
-                "outrigger_wal_condition_info",
-                "1 for the current condition: ok, disk_full, log_full or read_only.",
-                &["condition"],
-            ),
-            Metric::ReplayLeftEntries => {
-                MetricDef::gauge("outrigger_replay_left_entries", "Entries left to replay after a restart.", &[])
-            }
-            Metric::HeadRecords => MetricDef::gauge("outrigger_head_records", "Records held in memory.", SIGNAL),
-            Metric::HeadBatches => {
-                MetricDef::gauge("outrigger_head_batches", "Batches of records held in memory.", SIGNAL)
-            }
-            Metric::HeadMemoryBytes => {
-                MetricDef::gauge("outrigger_head_memory_bytes", "Memory used by recent records.", SIGNAL)
-            }
-            Metric::HeadUnchargedBytes => MetricDef::gauge(
-                "outrigger_head_uncharged_bytes",
-                "Memory used by recent records beyond the memory budget.",
-                SIGNAL,
-            ),
-            Metric::Parts => MetricDef::gauge("outrigger_parts", "Parts on disk, including quarantined parts.", SIGNAL),
-            Metric::PartRecords => MetricDef::gauge("outrigger_part_records", "Records in parts.", SIGNAL),
-            Metric::PartBytes => MetricDef::gauge("outrigger_part_bytes", "Disk space of parts.", SIGNAL),
-            Metric::QuarantinedParts => MetricDef::gauge(
-                "outrigger_quarantined_parts",
-                "Damaged parts that are not searched and whose files are kept. Any value above 0 needs attention.",
-                SIGNAL,
-            ),
-            Metric::DamagedIndexes => MetricDef::gauge(
-                "outrigger_damaged_index_parts",
-                "Parts with a damaged index, which queries must scan. Run `outrigger data rebuild-index`.",
-                SIGNAL,
-            ),
-            Metric::HiddenRecords => MetricDef::gauge(
-                "outrigger_hidden_records",
-                "Deleted records that are hidden from queries but not yet removed from disk.",
-                SIGNAL,
-            ),
-            Metric::StorageLeftDays => MetricDef::gauge(
-                "outrigger_storage_left_days",
-                "Days until there is no space for more parts, at the current rate; absent when old parts expire by age first.",
-                SIGNAL,
-            ),
-            Metric::FleetSeries => MetricDef::gauge(
-                "outrigger_fleet_series",
-                "Series whose newest value is served at /metrics/fleet.",
-                &[],
-            ),
-            Metric::FleetMemoryBytes => MetricDef::gauge(
-                "outrigger_fleet_memory_bytes",
-                "Estimated memory of the series served at /metrics/fleet.",
-                &[],
-            ),
-            Metric::FleetLeftOutPoints => MetricDef::counter(
-                "outrigger_fleet_left_out_points_total",
-                "Points dropped because a new series exceeds collector.metrics.series (limit), or because a metric \
-                 of another type has the same name (conflict).",
-                &["reason"],
-            ),
-            Metric::FleetFurtherWriterPoints => MetricDef::counter(
-                "outrigger_fleet_further_writer_points_total",
-                "Points that a second process wrote to the same series, stored separately with the label \
-                 outrigger_writer. Set service.instance.id.",
-                &[],
-            ),
-            Metric::FleetCollidingPoints => MetricDef::counter(
-                "outrigger_fleet_colliding_points_total",
-                "Points that were written to a series of another resource, because the two differ only in attributes \
-                 that are not labels. outrigger doctor names the attributes.",
-                &[],
-            ),
-            Metric::FleetOtherRecords => MetricDef::counter(
-                "outrigger_fleet_other_records_total",
-                "Spans, calls and log records that were counted as (other), because a service has too many span names or \
-                 callees, or there are too many services. The log names the service.",
-                &[],
-            ),
-            Metric::ClickHouseRecords => MetricDef::counter(
-                "outrigger_clickhouse_records_total",
-                "Records that this collector has stored in ClickHouse.",
-                &["signal"],
-            ),
-            Metric::ClickHouseFailures => MetricDef::counter(
-                "outrigger_clickhouse_failures_total",
-                "Failed attempts to store records in ClickHouse. Each is repeated.",
-                &["signal"],
-            ),
-            Metric::ClickHouseLagSeconds => MetricDef::gauge(
-                "outrigger_clickhouse_lag_seconds",
-                "Records that were acknowledged within this time may not be in ClickHouse yet. It is about a second while all is well.",
-                &["signal"],
-            ),
-            Metric::ForwardedRequests => MetricDef::counter(
-                "outrigger_forwarded_requests_total",
-                "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
-                 not be kept for it any longer; refused and `expired` before they were sent again.",
-                &["destination", "signal", "outcome"],
-            ),
-            Metric::ForwardWaitingRequests => MetricDef::gauge(
-                "outrigger_forward_waiting_requests",
-                "Requests that a destination of collector.forward has not received yet.",
-                &["destination", "signal"],
-            ),
-            Metric::ForwardKeptRequests => MetricDef::gauge(
-                "outrigger_forward_kept_requests",
-                "Requests that a destination refused permanently and that are kept to be sent again; /api/v1/forward lists them.",
-                &["destination", "signal"],
-            ),
-            Metric::NotifiedAlerts => MetricDef::counter(
-                "outrigger_notified_alerts_total",
-                "Alerts for an Alertmanager or webhook: `sent`; `refused` permanently, and kept; `dropped` because \
-                 the queue was full; refused and `expired`.",
-                &["receiver", "outcome"],
-            ),
-            Metric::WaitingAlerts => MetricDef::gauge(
-                "outrigger_waiting_alerts",
-                "Alerts that a receiver has not received yet.",
-                &["receiver"],
-            ),
-            Metric::BucketRequests => MetricDef::counter(
-                "outrigger_bucket_requests_total",
-                "Requests to the bucket, including retries: `read`, `write`, `list` or `delete`. Object stores bill \
-                 per request.",
-                &["operation"],
-            ),
-            Metric::BucketFailures => MetricDef::counter(
-                "outrigger_bucket_failures_total",
-                "Requests to the bucket that were refused or got no complete response.",
-                &["operation"],
-            ),
-            Metric::BucketBytes => MetricDef::counter(
-                "outrigger_bucket_bytes_total",
-                "Bytes of objects that were read from the bucket or written to it.",
-                &["operation"],
-            ),
-            Metric::BucketCacheBytes => {
-                MetricDef::gauge("outrigger_bucket_cache_bytes", "Disk space of files fetched from the bucket.", &[])
-            }
-            Metric::BucketCacheRequests => MetricDef::counter(
-                "outrigger_bucket_cache_requests_total",
-                "Blocks of bucket files read by queries, by cache `hit` or `miss`.",
-                &["outcome"],
-            ),
-            Metric::UnpublishedBytes => MetricDef::gauge(
-                "outrigger_unpublished_bytes",
-                "Bytes of the write-ahead `log` and of `parts` that are not in the bucket yet.",
-                &["kind"],
-            ),
-            Metric::PublishLagSeconds => MetricDef::gauge(
-                "outrigger_publish_lag_seconds",
-                "Time since the bucket last had every acknowledged request.",
-                &[],
-            ),
-            Metric::MissingCollectors => MetricDef::gauge(
-                "outrigger_missing_collectors",
-                "Collectors whose newest data is overdue in ClickHouse. Results name them as missing.",
-                &[],
-            ),
-            Metric::ClickHouseRetries => MetricDef::counter(
-                "outrigger_clickhouse_retried_requests_total",
-                "Requests that were not stored in ClickHouse again, because their sender had sent them to another collector before.",
-                &["signal"],
-            ),
-            Metric::KeptAlerts => MetricDef::gauge(
-                "outrigger_kept_alerts",
-                "Alerts that a receiver refused permanently; /api/v1/alerts/receivers lists them.",
-                &["receiver"],
-            ),
-        }
+service::define_metrics! {
+    /// Every metric of the collector.
+    pub enum Metric {
+        ReceivedRecords = counter(
+            "outrigger_received_records_total",
+            "Records in acknowledged requests; always stored + rejected + dropped + in flight.",
+            ACCOUNT,
+        ),
+        StoredRecords = counter("outrigger_stored_records_total", "Records that can be searched.", ACCOUNT),
+        RejectedRecords = counter(
+            "outrigger_rejected_records_total",
+            "Records that were reported to their sender as rejected.",
+            ACCOUNT_REASON,
+        ),
+        DroppedRecords = counter(
+            "outrigger_dropped_records_total",
+            "Records that were acknowledged but not stored. Any reason other than `rule`, `duplicate` and `series_limit` indicates a problem.",
+            ACCOUNT_REASON,
+        ),
+        InFlightRecords = gauge(
+            "outrigger_in_flight_records",
+            "Records that are durable but not searchable yet.",
+            ACCOUNT,
+        ),
+        MaskedValues = counter(
+            "outrigger_masked_values_total",
+            "Secrets that a preset or rule of collector.mask has masked.",
+            ACCOUNT_RULE,
+        ),
+        RuleDroppedRecords = counter(
+            "outrigger_rule_dropped_records_total",
+            "Records that a rule of collector.mask.drop has dropped.",
+            ACCOUNT_RULE,
+        ),
+        RefusedRequests = counter(
+            "outrigger_refused_requests_total",
+            "Requests refused entirely, without storing any record.",
+            ACCOUNT_REASON,
+        ),
+        RefusedBytes = counter(
+            "outrigger_refused_bytes_total",
+            "Bytes of refused requests, as far as they were read.",
+            ACCOUNT_REASON,
+        ),
+        Retries = counter(
+            "outrigger_retried_requests_total",
+            "Duplicate requests within ten minutes; each gets the original response and is stored once.",
+            ACCOUNT,
+        ),
+        QueuedRequests = gauge("outrigger_queued_requests", "Acknowledged requests waiting for the store writer.", &[]),
+        WalUsedBytes = gauge(
+            "outrigger_wal_used_bytes",
+            "Disk space of the live segments of the write-ahead log.",
+            &[],
+        ),
+        WalLimitBytes = gauge(
+            "outrigger_wal_limit_bytes",
+            "Maximum disk space for the write-ahead log; requests are refused beyond this limit.",
+            &[],
+        ),
+        WalEntries = counter("outrigger_wal_entries_total", "Entries made durable; each is one request.", &[]),
+        WalSyncs = counter(
+            "outrigger_wal_syncs_total",
+            "Syncs of the write-ahead log; each makes all waiting entries durable.",
+            &[],
+        ),
+        WalFailures = counter(
+            "outrigger_wal_failures_total",
+            "Writes and syncs of the write-ahead log that failed.",
+            &[],
+        ),
+        WalLostEntries = counter(
+            "outrigger_wal_lost_entries_total",
+            "Acknowledged entries that cannot be read because of damage. Any value above 0 indicates data loss.",
+            &[],
+        ),
+        WalQuarantinedBytes = gauge(
+            "outrigger_wal_quarantined_bytes",
+            "Damaged write-ahead log files that are kept for inspection.",
+            &[],
+        ),
+        WalConditionInfo = gauge(
+            "outrigger_wal_condition_info",
+            "1 for the current condition: ok, disk_full, log_full or read_only.",
+            &["condition"],
+        ),
+        ReplayLeftEntries = gauge("outrigger_replay_left_entries", "Entries left to replay after a restart.", &[]),
+        HeadRecords = gauge("outrigger_head_records", "Records held in memory.", SIGNAL),
+        HeadBatches = gauge("outrigger_head_batches", "Batches of records held in memory.", SIGNAL),
+        HeadMemoryBytes = gauge("outrigger_head_memory_bytes", "Memory used by recent records.", SIGNAL),
+        HeadUnchargedBytes = gauge(
+            "outrigger_head_uncharged_bytes",
+            "Memory used by recent records beyond the memory budget.",
+            SIGNAL,
+        ),
+        Parts = gauge("outrigger_parts", "Parts on disk, including quarantined parts.", SIGNAL),
+        PartRecords = gauge("outrigger_part_records", "Records in parts.", SIGNAL),
+        PartBytes = gauge("outrigger_part_bytes", "Disk space of parts.", SIGNAL),
+        QuarantinedParts = gauge(
+            "outrigger_quarantined_parts",
+            "Damaged parts that are not searched and whose files are kept. Any value above 0 needs attention.",
+            SIGNAL,
+        ),
+        DamagedIndexes = gauge(
+            "outrigger_damaged_index_parts",
+            "Parts with a damaged index, which queries must scan. Run `outrigger data rebuild-index`.",
+            SIGNAL,
+        ),
+        HiddenRecords = gauge(
+            "outrigger_hidden_records",
+            "Deleted records that are hidden from queries but not yet removed from disk.",
+            SIGNAL,
+        ),
+        StorageLeftDays = gauge(
+            "outrigger_storage_left_days",
+            "Days until there is no space for more parts, at the current rate; absent when old parts expire by age first.",
+            SIGNAL,
+        ),
+        FleetSeries = gauge("outrigger_fleet_series", "Series whose newest value is served at /metrics/fleet.", &[]),
+        FleetMemoryBytes = gauge(
+            "outrigger_fleet_memory_bytes",
+            "Estimated memory of the series served at /metrics/fleet.",
+            &[],
+        ),
+        FleetLeftOutPoints = counter(
+            "outrigger_fleet_left_out_points_total",
+            "Points dropped because a new series exceeds collector.metrics.series (limit), or because a metric \
+             of another type has the same name (conflict).",
+            &["reason"],
+        ),
+        FleetFurtherWriterPoints = counter(
+            "outrigger_fleet_further_writer_points_total",
+            "Points that a second process wrote to the same series, stored separately with the label \
+             outrigger_writer. Set service.instance.id.",
+            &[],
+        ),
+        FleetCollidingPoints = counter(
+            "outrigger_fleet_colliding_points_total",
+            "Points that were written to a series of another resource, because the two differ only in attributes \
+             that are not labels. outrigger doctor names the attributes.",
+            &[],
+        ),
+        FleetOtherRecords = counter(
+            "outrigger_fleet_other_records_total",
+            "Spans, calls and log records that were counted as (other), because a service has too many span names or \
+             callees, or there are too many services. The log names the service.",
+            &[],
+        ),
+        ClickHouseRecords = counter(
+            "outrigger_clickhouse_records_total",
+            "Records that this collector has stored in ClickHouse.",
+            &["signal"],
+        ),
+        ClickHouseFailures = counter(
+            "outrigger_clickhouse_failures_total",
+            "Failed attempts to store records in ClickHouse. Each is repeated.",
+            &["signal"],
+        ),
+        ClickHouseLagSeconds = gauge(
+            "outrigger_clickhouse_lag_seconds",
+            "Records that were acknowledged within this time may not be in ClickHouse yet. It is about a second while all is well.",
+            &["signal"],
+        ),
+        ForwardedRequests = counter(
+            "outrigger_forwarded_requests_total",
+            "Requests for a destination of collector.forward: `sent`; `refused` permanently, and kept; `skipped` because the log could \
+             not be kept for it any longer; refused and `expired` before they were sent again.",
+            &["destination", "signal", "outcome"],
+        ),
+        ForwardWaitingRequests = gauge(
+            "outrigger_forward_waiting_requests",
+            "Requests that a destination of collector.forward has not received yet.",
+            &["destination", "signal"],
+        ),
+        ForwardKeptRequests = gauge(
+            "outrigger_forward_kept_requests",
+            "Requests that a destination refused permanently and that are kept to be sent again; /api/v1/forward lists them.",
+            &["destination", "signal"],
+        ),
+        NotifiedAlerts = counter(
+            "outrigger_notified_alerts_total",
+            "Alerts for an Alertmanager or webhook: `sent`; `refused` permanently, and kept; `dropped` because \
+             the queue was full; refused and `expired`.",
+            &["receiver", "outcome"],
+        ),
+        WaitingAlerts = gauge(
+            "outrigger_waiting_alerts",
+            "Alerts that a receiver has not received yet.",
+            &["receiver"],
+        ),
+        KeptAlerts = gauge(
+            "outrigger_kept_alerts",
+            "Alerts that a receiver refused permanently; /api/v1/alerts/receivers lists them.",
+            &["receiver"],
+        ),
+        BucketRequests = counter(
+            "outrigger_bucket_requests_total",
+            "Requests to the bucket, including retries: `read`, `write`, `list` or `delete`. Object stores bill \
+             per request.",
+            &["operation"],
+        ),
+        BucketFailures = counter(
+            "outrigger_bucket_failures_total",
+            "Requests to the bucket that were refused or got no complete response.",
+            &["operation"],
+        ),
+        BucketBytes = counter(
+            "outrigger_bucket_bytes_total",
+            "Bytes of objects that were read from the bucket or written to it.",
+            &["operation"],
+        ),
+        BucketCacheBytes = gauge("outrigger_bucket_cache_bytes", "Disk space of files fetched from the bucket.", &[]),
+        BucketCacheRequests = counter(
+            "outrigger_bucket_cache_requests_total",
+            "Blocks of bucket files read by queries, by cache `hit` or `miss`.",
+            &["outcome"],
+        ),
+        UnpublishedBytes = gauge(
+            "outrigger_unpublished_bytes",
+            "Bytes of the write-ahead `log` and of `parts` that are not in the bucket yet.",
+            &["kind"],
+        ),
+        PublishLagSeconds = gauge(
+            "outrigger_publish_lag_seconds",
+            "Time since the bucket last had every acknowledged request.",
+            &[],
+        ),
+        ClickHouseRetries = counter(
+            "outrigger_clickhouse_retried_requests_total",
+            "Requests that were not stored in ClickHouse again, because their sender had sent them to another collector before.",
+            &["signal"],
+        ),
+        MissingCollectors = gauge(
+            "outrigger_missing_collectors",
+            "Collectors whose newest data is overdue in ClickHouse. Results name them as missing.",
+            &[],
+        ),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Counters, gauges and histograms, and the page that Prometheus reads.
 //!
-//! Each crate lists its metrics as constants; the same list generates docs/reference/metrics.md ([`document`]). Values
-//! that a component counts anyway are read on demand through a [`Registry::source`], so the hot path counts nothing
-//! twice.
+//! Each crate lists its metrics in one [`define_metrics!`](crate::define_metrics); the same list generates
+//! docs/reference/metrics.md ([`document`]). Values that a component counts anyway are read on demand through a
+//! [`Registry::source`], so the hot path counts nothing twice.
 //!
 //! Always true: a metric has at most [`SERIES_PER_METRIC_MAX`] series; further label values share one series whose
 //! labels are `other`, so no caller can make memory grow without bound.
@@ -67,6 +67,37 @@ impl MetricDef {
     ) -> MetricDef {
         MetricDef { name, help, kind: MetricKind::Histogram(bounds), labels }
     }
+}
+
+/// Defines an enum of metrics, with the list `ALL` and the method `def`.
+///
+/// An entry is `Variant = kind(name, help, labels)`, where `kind` is a constructor of [`MetricDef`].
+#[macro_export]
+macro_rules! define_metrics {
+    (
+        $(#[$attribute:meta])*
+        pub enum $metrics:ident {
+            $($variant:ident = $kind:ident($name:literal, $help:literal, $($argument:expr),+ $(,)?),)+
+        }
+    ) => {
+        $(#[$attribute])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum $metrics {
+            $(#[doc = $help] $variant,)+
+        }
+
+        impl $metrics {
+            /// All metrics, in the order of the metrics reference.
+            pub const ALL: [$metrics; [$($name),+].len()] = [$($metrics::$variant),+];
+
+            /// Name, meaning, kind and labels.
+            pub const fn def(self) -> $crate::MetricDef {
+                match self {
+                    $($metrics::$variant => $crate::MetricDef::$kind($name, $help, $($argument),+),)+
+                }
+            }
+        }
+    };
 }
 
 /// Bounds for waiting times in seconds: 0.1 ms to 10 s.

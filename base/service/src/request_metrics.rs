@@ -7,99 +7,54 @@ use std::time::Duration;
 
 use http::{HeaderMap, StatusCode};
 
-use crate::metrics::{Counter, Histogram, MetricDef, Registry, SECONDS_BOUNDS};
-
-/// Every metric of listeners and memory; docs/reference/metrics.md lists them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Metric {
-    /// Connections open.
-    Connections,
-    /// Connections served.
-    AcceptedConnections,
-    /// Connections closed for a reason of ours.
-    ClosedConnections,
-    /// Requests by answer.
-    Requests,
-    /// Time until a response begins.
-    RequestSeconds,
-    /// Requests refused before they reached a handler.
-    FrontRefusedRequests,
-    /// Handlers that panicked.
-    HandlerPanics,
-    /// Duration of event loop stalls.
-    EventLoopStallSeconds,
-    /// Memory budget: the limit.
-    MemoryLimitBytes,
-    /// Memory budget: reserved.
-    MemoryReservedBytes,
-}
+use crate::metrics::{Counter, Histogram, Registry, SECONDS_BOUNDS};
 
 /// Bucket bounds for event loop stalls, in seconds.
 const STALL_BOUNDS: &[f64] = &[0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
-impl Metric {
-    /// All of them, in the order of the page.
-    pub const ALL: [Metric; 10] = [
-        Metric::Connections,
-        Metric::AcceptedConnections,
-        Metric::ClosedConnections,
-        Metric::Requests,
-        Metric::RequestSeconds,
-        Metric::FrontRefusedRequests,
-        Metric::HandlerPanics,
-        Metric::EventLoopStallSeconds,
-        Metric::MemoryLimitBytes,
-        Metric::MemoryReservedBytes,
-    ];
-
-    /// Name, meaning, kind and labels.
-    pub const fn def(self) -> MetricDef {
-        match self {
-            Metric::Connections => MetricDef::gauge("outrigger_connections", "Open connections.", &[]),
-            Metric::AcceptedConnections => {
-                MetricDef::counter("outrigger_accepted_connections_total", "Connections served.", &[])
-            }
-            Metric::ClosedConnections => MetricDef::counter(
-                "outrigger_closed_connections_total",
-                "Connections closed by the server: made_room (evicted for a new one at the limit), over_cap, deadline or failed_handshake.",
-                &["reason"],
-            ),
-            Metric::Requests => MetricDef::counter(
-                "outrigger_requests_total",
-                "Requests handled, by listener and status class.",
-                &["listener", "status"],
-            ),
-            Metric::RequestSeconds => MetricDef::histogram(
-                "outrigger_request_seconds",
-                "Time from the end of the request headers to the start of the response.",
-                &["listener"],
-                SECONDS_BOUNDS,
-            ),
-            Metric::FrontRefusedRequests => MetricDef::counter(
-                "outrigger_access_denied_requests_total",
-                "Requests refused before they reached a handler: host, origin, credentials, scope.",
-                &[],
-            ),
-            Metric::HandlerPanics => MetricDef::counter(
-                "outrigger_handler_panics_total",
-                "Requests that caused a panic. Any value above 0 indicates a bug.",
-                &[],
-            ),
-            Metric::EventLoopStallSeconds => MetricDef::histogram(
-                "outrigger_event_loop_stall_seconds",
-                "Stalls of at least 0.1 s in an event loop or one of its workers.",
-                &["loop"],
-                STALL_BOUNDS,
-            ),
-            Metric::MemoryLimitBytes => {
-                MetricDef::gauge("outrigger_memory_limit_bytes", "The memory budget of the process.", &[])
-            }
-            Metric::MemoryReservedBytes => MetricDef::gauge(
-                "outrigger_memory_reserved_bytes",
-                "Memory reserved from the budget by requests, records and queries.",
-                &[],
-            ),
-        }
+crate::define_metrics! {
+    /// Every metric of listeners and memory; docs/reference/metrics.md lists them.
+    pub enum Metric {
+        Connections = gauge("outrigger_connections", "Open connections.", &[]),
+        AcceptedConnections = counter("outrigger_accepted_connections_total", "Connections served.", &[]),
+        ClosedConnections = counter(
+            "outrigger_closed_connections_total",
+            "Connections closed by the server: made_room (evicted for a new one at the limit), over_cap, deadline or failed_handshake.",
+            &["reason"],
+        ),
+        Requests = counter(
+            "outrigger_requests_total",
+            "Requests handled, by listener and status class.",
+            &["listener", "status"],
+        ),
+        RequestSeconds = histogram(
+            "outrigger_request_seconds",
+            "Time from the end of the request headers to the start of the response.",
+            &["listener"],
+            SECONDS_BOUNDS,
+        ),
+        FrontRefusedRequests = counter(
+            "outrigger_access_denied_requests_total",
+            "Requests refused before they reached a handler: host, origin, credentials, scope.",
+            &[],
+        ),
+        HandlerPanics = counter(
+            "outrigger_handler_panics_total",
+            "Requests that caused a panic. Any value above 0 indicates a bug.",
+            &[],
+        ),
+        EventLoopStallSeconds = histogram(
+            "outrigger_event_loop_stall_seconds",
+            "Stalls of at least 0.1 s in an event loop or one of its workers.",
+            &["loop"],
+            STALL_BOUNDS,
+        ),
+        MemoryLimitBytes = gauge("outrigger_memory_limit_bytes", "The memory budget of the process.", &[]),
+        MemoryReservedBytes = gauge(
+            "outrigger_memory_reserved_bytes",
+            "Memory reserved from the budget by requests, records and queries.",
+            &[],
+        ),
     }
 }
 

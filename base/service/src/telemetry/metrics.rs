@@ -5,70 +5,36 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::process;
 use super::repeats::Repeats;
-use crate::metrics::{Counter, MetricDef, Registry, Samples};
+use crate::metrics::{Counter, Registry, Samples};
 
-/// Every metric of the process and its telemetry; docs/reference/metrics.md lists them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Metric {
-    /// Exports that arrived.
-    TelemetrySent,
-    /// Exports that were lost.
-    TelemetryDropped,
-    /// Log records held back.
-    LogRecordsSuppressed,
-    /// Processor time.
-    CpuSeconds,
-    /// Memory in RAM.
-    ResidentMemoryBytes,
-    /// Descriptors open.
-    OpenFds,
-    /// Descriptors allowed.
-    MaxFds,
-    /// When the process began.
-    StartTimeSeconds,
-}
-
-impl Metric {
-    /// All of them, in the order of the page.
-    pub const ALL: [Metric; 8] = [
-        Metric::TelemetrySent,
-        Metric::TelemetryDropped,
-        Metric::LogRecordsSuppressed,
-        Metric::CpuSeconds,
-        Metric::ResidentMemoryBytes,
-        Metric::OpenFds,
-        Metric::MaxFds,
-        Metric::StartTimeSeconds,
-    ];
-
-    /// Name, meaning, kind and labels. Those of the process have the names that every Prometheus client uses.
-    pub const fn def(self) -> MetricDef {
-        match self {
-            Metric::TelemetrySent => MetricDef::counter(
-                "outrigger_telemetry_sent_total",
-                "Log records, spans and metrics of this process that a collector accepted.",
-                &["signal", "destination"],
-            ),
-            Metric::TelemetryDropped => MetricDef::counter(
-                "outrigger_telemetry_dropped_total",
-                "Log records, spans and metrics of this process that were lost: `queue_full`, or `send_failed` after retries.",
-                &["signal", "destination", "reason"],
-            ),
-            Metric::LogRecordsSuppressed => MetricDef::counter(
-                "outrigger_log_records_suppressed_total",
-                "Log records suppressed by rate limiting.",
-                &[],
-            ),
-            Metric::CpuSeconds => MetricDef::counter("process_cpu_seconds_total", "User and system CPU time.", &[]),
-            Metric::ResidentMemoryBytes => {
-                MetricDef::gauge("process_resident_memory_bytes", "Resident memory of the process.", &[])
-            }
-            Metric::OpenFds => MetricDef::gauge("process_open_fds", "Open file descriptors.", &[]),
-            Metric::MaxFds => MetricDef::gauge("process_max_fds", "The limit on open file descriptors.", &[]),
-            Metric::StartTimeSeconds => {
-                MetricDef::gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", &[])
-            }
-        }
+crate::define_metrics! {
+    /// Every metric of the process and its telemetry; docs/reference/metrics.md lists them.
+    /// Those of the process have the names that every Prometheus client uses.
+    pub enum Metric {
+        TelemetrySent = counter(
+            "outrigger_telemetry_sent_total",
+            "Log records, spans and metrics of this process that a collector accepted.",
+            &["signal", "destination"],
+        ),
+        TelemetryDropped = counter(
+            "outrigger_telemetry_dropped_total",
+            "Log records, spans and metrics of this process that were lost: `queue_full`, or `send_failed` after retries.",
+            &["signal", "destination", "reason"],
+        ),
+        LogRecordsSuppressed = counter(
+            "outrigger_log_records_suppressed_total",
+            "Log records suppressed by rate limiting.",
+            &[],
+        ),
+        CpuSeconds = counter("process_cpu_seconds_total", "User and system CPU time.", &[]),
+        ResidentMemoryBytes = gauge("process_resident_memory_bytes", "Resident memory of the process.", &[]),
+        OpenFds = gauge("process_open_fds", "Open file descriptors.", &[]),
+        MaxFds = gauge("process_max_fds", "The limit on open file descriptors.", &[]),
+        StartTimeSeconds = gauge(
+            "process_start_time_seconds",
+            "Start time of the process, in seconds since 1970.",
+            &[],
+        ),
     }
 }
 
