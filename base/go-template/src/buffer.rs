@@ -1,5 +1,7 @@
 //! A text with a length limit.
 
+use crate::error::RunError;
+
 /// Collects the output of a template or a function.
 #[derive(Debug)]
 pub struct TextBuffer {
@@ -16,15 +18,15 @@ impl TextBuffer {
     }
 
     /// Fails unless this many more bytes fit.
-    pub fn check_space(&self, bytes: usize) -> Result<(), String> {
+    pub fn check_space(&self, bytes: usize) -> Result<(), RunError> {
         if self.text.len() + bytes > self.bytes_max {
-            return Err(format!("the output is longer than {} bytes", self.bytes_max));
+            return Err(RunError::Limit(format!("the output is longer than {} bytes", self.bytes_max)));
         }
         Ok(())
     }
 
     /// Appends a text, or fails at the limit.
-    pub fn append(&mut self, text: &str) -> Result<(), String> {
+    pub fn append(&mut self, text: &str) -> Result<(), RunError> {
         self.check_space(text.len())?;
         self.text.push_str(text);
         Ok(())

@@ -4,6 +4,7 @@ use super::buffer::TextBuffer;
 use super::printf;
 use super::runtime::Runtime;
 use super::value::Value;
+use crate::error::RunError;
 use std::cmp::Ordering;
 
 pub(super) const NAMES: &[&str] = &[
@@ -11,9 +12,14 @@ pub(super) const NAMES: &[&str] = &[
     "println", "slice", "urlquery",
 ];
 
-pub(super) fn call(name: &str, arguments: &[Value], runtime: &dyn Runtime, bytes_max: usize) -> Result<Value, String> {
-    let is_less = |one, other| Ok::<_, String>(order(one, other)? == Some(Ordering::Less));
-    let is_at_most = |one, other| Ok::<_, String>(order(one, other)?.is_some_and(Ordering::is_le));
+pub(super) fn call(
+    name: &str,
+    arguments: &[Value],
+    runtime: &dyn Runtime,
+    bytes_max: usize,
+) -> Result<Value, RunError> {
+    let is_less = |one, other| Ok::<_, RunError>(order(one, other)? == Some(Ordering::Less));
+    let is_at_most = |one, other| Ok::<_, RunError>(order(one, other)?.is_some_and(Ordering::is_le));
     let print = || printf::print(arguments, bytes_max);
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
@@ -28,14 +34,15 @@ pub(super) fn call(name: &str, arguments: &[Value], runtime: &dyn Runtime, bytes
         ("gt", [one, other]) => Value::Bool(!is_at_most(one, other)?),
         ("ge", [one, other]) => Value::Bool(!is_less(one, other)?),
         ("len", [value]) => {
-            let length = value.length().ok_or_else(|| format!("len of type {}", value.type_name()))?;
+            let length =
+                value.length().ok_or_else(|| RunError::Invalid(format!("len of type {}", value.type_name())))?;
             Value::Int(i64::try_from(length).unwrap_or(i64::MAX))
         }
         ("index", [value, keys @ ..]) => {
             keys.iter().try_fold(value.clone(), |value, key| index(&value, key, runtime))?
         }
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
-        ("call", [value, ..]) => return Err(format!("non-function of type {}", value.type_name())),
+        ("call", [value, ..]) => return Err(RunError::Invalid(format!("non-function of type {}", value.type_name()))),
         ("print", _) => Value::text(&print()?),
         ("println", _) => Value::text(&printf::println(arguments, bytes_max)?),
         ("printf", [format, values @ ..]) => Value::text(&printf::printf(format.as_text()?, values, bytes_max)?),
@@ -47,68 +54,77 @@ pub(super) fn call(name: &str, arguments: &[Value], runtime: &dyn Runtime, bytes
 }
 
 /// Returns the error for a call with too few or too many arguments.
-pub fn wrong_count(name: &str, arguments: &[Value]) -> String {
-    format!("wrong number of args for {name}: got {}", arguments.len())
+pub fn wrong_count(name: &str, arguments: &[Value]) -> RunError {
+    RunError::Invalid(format!("wrong number of args for {name}: got {}", arguments.len()))
 }
 
-fn incompatible(one: &Value, other: &Value) -> String {
-    format!("incompatible types for comparison: {} and {}", one.type_name(), other.type_name())
+fn incompatible(one: &Value, other: &Value) -> RunError {
+    RunError::Invalid(format!("incompatible types for comparison: {} and {}", one.type_name(), other.type_name()))
 }
 
-fn is_equal(one: &Value, other: &Value) -> Result<bool, String> {
+fn is_equal(one: &Value, other: &Value) -> Result<bool, RunError> {
     match (one, other) {
         (Value::Nil, _) | (_, Value::Nil) => Ok(one == other),
         _ if one.type_name() != other.type_name() => Err(incompatible(one, other)),
         (Value::Struct(record), _) if record.type_name.starts_with('*') => Ok(one == other),
         (Value::Labels(_) | Value::Map(_) | Value::List(_) | Value::Struct(_), _) => {
-            Err(format!("non-comparable type {}", one.type_name()))
+            Err(RunError::Invalid(format!("non-comparable type {}", one.type_name())))
         }
         _ => Ok(one == other),
     }
 }
 
-fn order(one: &Value, other: &Value) -> Result<Option<Ordering>, String> {
+fn order(one: &Value, other: &Value) -> Result<Option<Ordering>, RunError> {
     match (one, other) {
         (Value::Int(one), Value::Int(other)) | (Value::Duration(one), Value::Duration(other)) => {
             Ok(Some(one.cmp(other)))
         }
         (Value::Float(one), Value::Float(other)) => Ok(one.partial_cmp(other)),
         (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
-        _ if one.type_name() == other.type_name() => Err("invalid type for comparison".to_owned()),
+        _ if one.type_name() == other.type_name() => Err(RunError::Invalid("invalid type for comparison".to_owned())),
         _ => Err(incompatible(one, other)),
     }
 }
 
 /// An index below `end`.
-fn place(index: &Value, end: usize) -> Result<usize, String> {
-    let Value::Int(index) = index else { return Err(format!("cannot index with type {}", index.type_name())) };
-    usize::try_from(*index).ok().filter(|place| *place < end).ok_or_else(|| format!("index out of range: {index}"))
+fn place(index: &Value, end: usize) -> Result<usize, RunError> {
+    let Value::Int(index) = index else {
+        return Err(RunError::Invalid(format!("cannot index with type {}", index.type_name())));
+    };
+    usize::try_from(*index)
+        .ok()
+        .filter(|place| *place < end)
+        .ok_or_else(|| RunError::Invalid(format!("index out of range: {index}")))
 }
 
-fn index(value: &Value, key: &Value, runtime: &dyn Runtime) -> Result<Value, String> {
+fn index(value: &Value, key: &Value, runtime: &dyn Runtime) -> Result<Value, RunError> {
     match value {
         Value::Labels(_) | Value::Map(_) => Ok(runtime.field(value, key.as_text()?).unwrap_or(Value::Nil)),
         Value::List(items) => Ok(items[place(key, items.len())?].clone()),
         Value::Text(text) => Ok(Value::Int(text.as_bytes()[place(key, text.len())?].into())),
-        _ => Err(format!("can't index item of type {}", value.type_name())),
+        _ => Err(RunError::Invalid(format!("can't index item of type {}", value.type_name()))),
     }
 }
 
-fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
+fn slice(value: &Value, bounds: &[Value]) -> Result<Value, RunError> {
     let length = value.length().unwrap_or(0);
     let bounds = bounds.iter().map(|bound| place(bound, length + 1)).collect::<Result<Vec<_>, _>>()?;
     if !bounds.is_sorted() {
-        return Err(format!("invalid slice indexes: {bounds:?}"));
+        return Err(RunError::Invalid(format!("invalid slice indexes: {bounds:?}")));
     }
     let range = bounds.first().copied().unwrap_or(0)..bounds.get(1).copied().unwrap_or(length);
     match value {
         Value::Text(text) if bounds.len() <= 2 => Ok(Value::text(&String::from_utf8_lossy(&text.as_bytes()[range]))),
         Value::List(items) if bounds.len() <= 3 => Ok(Value::List(items[range].into())),
-        _ => Err(format!("can't slice item of type {} with {} indexes", value.type_name(), bounds.len())),
+        _ => Err(RunError::Invalid(format!(
+            "can't slice item of type {} with {} indexes",
+            value.type_name(),
+            bounds.len()
+        ))),
     }
 }
 
-fn escaped(text: &str, bytes_max: usize, escape: fn(char) -> Option<String>) -> Result<String, String> {
+fn escaped(text: &str, bytes_max: usize, escape: fn(char) -> Option<String>) -> Result<String, RunError> {
     let mut out = TextBuffer::new(bytes_max);
     for letter in text.chars() {
         out.append(&escape(letter).unwrap_or_else(|| letter.to_string()))?;
@@ -130,7 +146,7 @@ fn javascript(letter: char) -> Option<String> {
 }
 
 /// Escapes a text for the query of a URL.
-pub fn url_query(text: &str, bytes_max: usize) -> Result<String, String> {
+pub fn url_query(text: &str, bytes_max: usize) -> Result<String, RunError> {
     escaped(text, bytes_max, |letter| match letter {
         ' ' => Some("+".to_owned()),
         _ if letter.is_ascii_alphanumeric() || "-_.~".contains(letter) => None,

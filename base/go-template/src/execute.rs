@@ -5,6 +5,7 @@ use super::parse::{Branch, Node, Operand, Pipeline, Program, Term};
 use super::runtime::{Runtime, Settings};
 use super::value::Value;
 use super::{builtins, json, printf, time};
+use crate::error::RunError;
 use crate::limits::{DEPTH_MAX, EXPANSION_STEPS_MAX};
 
 /// The work that is reported for one step.
@@ -34,7 +35,7 @@ struct Machine<'p> {
 }
 
 /// Runs a template with `data` as its dot, and returns the output.
-pub fn run(program: &Program, data: &Value, runtime: &mut dyn Runtime, settings: Settings) -> Result<String, String> {
+pub fn run(program: &Program, data: &Value, runtime: &mut dyn Runtime, settings: Settings) -> Result<String, RunError> {
     let predefined = program.dialect.variables.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
     let (variables, out) =
         (predefined.chain([("$", data.clone())]).collect(), TextBuffer::new(settings.text_bytes_max));
@@ -55,7 +56,7 @@ pub fn run(program: &Program, data: &Value, runtime: &mut dyn Runtime, settings:
     machine.runtime.spend(machine.out.text.len())?;
     match (result, machine.failed_at) {
         (Ok(_), _) => Ok(machine.out.text),
-        (Err(reason), Some(command)) => Err(format!("at <{command}>: {reason}")),
+        (Err(reason), Some(command)) => Err(RunError::Command(command.into(), reason.into())),
         (Err(reason), None) => Err(reason),
     }
 }
@@ -72,33 +73,33 @@ fn is_json_already(pipeline: &Pipeline, text: &str) -> bool {
 }
 
 impl<'p> Machine<'p> {
-    fn step(&mut self) -> Result<(), String> {
+    fn step(&mut self) -> Result<(), RunError> {
         self.steps += 1;
         if self.steps > EXPANSION_STEPS_MAX {
-            return Err(format!("the template takes more than {EXPANSION_STEPS_MAX} steps"));
+            return Err(RunError::Limit(format!("the template takes more than {EXPANSION_STEPS_MAX} steps")));
         }
         self.runtime.spend(WORK_PER_STEP)
     }
 
-    fn charge(&mut self, bytes: usize) -> Result<(), String> {
+    fn charge(&mut self, bytes: usize) -> Result<(), RunError> {
         self.bytes = self.bytes.saturating_add(bytes);
         if self.bytes > self.bytes_max {
-            return Err(format!("the template processes more than {} bytes", self.bytes_max));
+            return Err(RunError::Limit(format!("the template processes more than {} bytes", self.bytes_max)));
         }
         self.runtime.spend(bytes)
     }
 
-    fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
+    fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, RunError>) -> Result<T, RunError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(format!("exceeded maximum template depth ({DEPTH_MAX})"));
+            return Err(RunError::Limit(format!("exceeded maximum template depth ({DEPTH_MAX})")));
         }
         let result = work(self);
         self.depth -= 1;
         result
     }
 
-    fn list(&mut self, nodes: &'p [Node], dot: &Value) -> Result<Flow, String> {
+    fn list(&mut self, nodes: &'p [Node], dot: &Value) -> Result<Flow, RunError> {
         for node in nodes {
             self.step()?;
             let flow = self.node(node, dot)?;
@@ -109,7 +110,7 @@ impl<'p> Machine<'p> {
         Ok(Flow::Next)
     }
 
-    fn node(&mut self, node: &'p Node, dot: &Value) -> Result<Flow, String> {
+    fn node(&mut self, node: &'p Node, dot: &Value) -> Result<Flow, RunError> {
         match node {
             Node::Text(text) => {
                 self.out.append(text)?;
@@ -151,13 +152,15 @@ impl<'p> Machine<'p> {
         Ok(Flow::Next)
     }
 
-    fn range(&mut self, branch: &'p Branch, over: &Value, dot: &Value) -> Result<Flow, String> {
+    fn range(&mut self, branch: &'p Branch, over: &Value, dot: &Value) -> Result<Flow, RunError> {
         match over {
             Value::Int(_) if branch.pipeline.variables.len() > 1 => {
-                return Err("can't use an integer to iterate over more than one variable".to_owned());
+                return Err(RunError::Invalid(
+                    "can't use an integer to iterate over more than one variable".to_owned(),
+                ));
             }
             Value::Nil | Value::Int(_) | Value::Labels(_) | Value::Map(_) | Value::List(_) => {}
-            _ => return Err(format!("range can't iterate over a {}", over.type_name())),
+            _ => return Err(RunError::Invalid(format!("range can't iterate over a {}", over.type_name()))),
         }
         if over.entry(0).is_none() {
             // As in Go, a `break` here ends this loop, and a `continue` belongs to the loop around it.
@@ -178,24 +181,25 @@ impl<'p> Machine<'p> {
         Ok(Flow::Next)
     }
 
-    fn template(&mut self, name: &str, dot: &Value) -> Result<(), String> {
-        let body = self.program.named.get(name).ok_or_else(|| format!("template {name:?} not defined"))?;
+    fn template(&mut self, name: &str, dot: &Value) -> Result<(), RunError> {
+        let body =
+            self.program.named.get(name).ok_or_else(|| RunError::Invalid(format!("template {name:?} not defined")))?;
         let outer = std::mem::replace(&mut self.variables, vec![("$", dot.clone())]);
         self.nested(|machine| machine.list(body, dot))?;
         self.variables = outer;
         Ok(())
     }
 
-    fn variable(&mut self, name: &str) -> Result<&mut Value, String> {
+    fn variable(&mut self, name: &str) -> Result<&mut Value, RunError> {
         let found = self.variables.iter_mut().rfind(|(known, _)| *known == name);
-        found.map(|(_, value)| value).ok_or_else(|| format!("undefined variable: {name}"))
+        found.map(|(_, value)| value).ok_or_else(|| RunError::Invalid(format!("undefined variable: {name}")))
     }
 
-    fn pipeline(&mut self, pipeline: &'p Pipeline, dot: &Value) -> Result<Value, String> {
+    fn pipeline(&mut self, pipeline: &'p Pipeline, dot: &Value) -> Result<Value, RunError> {
         let mut piped = None;
         for command in &pipeline.commands {
             let value = match command.head.term {
-                Term::Constant(Value::Nil) => Err("nil is not a command".to_owned()),
+                Term::Constant(Value::Nil) => Err(RunError::Invalid("nil is not a command".to_owned())),
                 _ => self.operand(&command.head, &command.arguments, piped, dot),
             };
             piped = Some(value.inspect_err(|_| self.failed_at = self.failed_at.or(Some(&command.source)))?);
@@ -218,7 +222,7 @@ impl<'p> Machine<'p> {
         arguments: &'p [Operand],
         piped: Option<Value>,
         dot: &Value,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, RunError> {
         self.step()?;
         let mut value = match &operand.term {
             Term::Function(name) if operand.fields.is_empty() => return self.call(name, arguments, piped, dot),
@@ -241,17 +245,25 @@ impl<'p> Machine<'p> {
                 }
                 _ => match self.runtime.method(&value, name) {
                     Some(list) => self.charge(value.weight()).map(|()| list)?,
-                    None => self
-                        .runtime
-                        .field(&value, name)
-                        .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
+                    None => self.runtime.field(&value, name).ok_or_else(|| {
+                        RunError::Invalid(format!("can't evaluate field {name} in type {}", value.type_name()))
+                    })?,
                 },
             };
         }
-        if arguments.is_empty() { Ok(value) } else { Err("can't give argument to non-function".to_owned()) }
+        if arguments.is_empty() {
+            Ok(value)
+        } else {
+            Err(RunError::Invalid("can't give argument to non-function".to_owned()))
+        }
     }
 
-    fn arguments(&mut self, operands: &'p [Operand], piped: Option<Value>, dot: &Value) -> Result<Vec<Value>, String> {
+    fn arguments(
+        &mut self,
+        operands: &'p [Operand],
+        piped: Option<Value>,
+        dot: &Value,
+    ) -> Result<Vec<Value>, RunError> {
         let mut values = Vec::new();
         for operand in operands {
             values.push(self.operand(operand, &[], None, dot)?);
@@ -267,7 +279,7 @@ impl<'p> Machine<'p> {
         operands: &'p [Operand],
         piped: Option<Value>,
         dot: &Value,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, RunError> {
         if matches!(name, "and" | "or") {
             let mut last = None;
             for operand in operands {
@@ -290,7 +302,7 @@ impl<'p> Machine<'p> {
             _ if self.program.dialect.functions.contains(&name) => self.runtime.call(name, &arguments),
             _ => builtins::call(name, &arguments, self.runtime, self.out.bytes_max),
         };
-        let value = result.map_err(|reason| format!("error calling {name}: {reason}"))?;
+        let value = result.map_err(|reason| RunError::Call(name.into(), reason.into()))?;
         self.charge(self.runtime.result_bytes(name, &value))?;
         Ok(value)
     }

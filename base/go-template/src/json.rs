@@ -3,11 +3,12 @@
 use super::buffer::TextBuffer;
 use super::printf;
 use super::value::Value;
+use crate::error::RunError;
 use crate::limits::DEPTH_MAX;
 use basics::Timestamp;
 
 /// Appends a text as it is written between the quotes of a JSON string.
-pub(super) fn push_escaped(out: &mut TextBuffer, text: &str) -> Result<(), String> {
+pub(super) fn push_escaped(out: &mut TextBuffer, text: &str) -> Result<(), RunError> {
     text.chars().try_for_each(|letter| match letter {
         '"' | '\\' => out.append(&format!("\\{letter}")),
         '\n' => out.append("\\n"),
@@ -30,12 +31,12 @@ pub(super) fn is_in_string_after(piece: &str, mut is_in_string: bool) -> bool {
 }
 
 /// Appends a value as JSON. A number that JSON cannot write is `null`. `depth` starts at 0.
-pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<(), String> {
+pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<(), RunError> {
     let quoted = |out: &mut TextBuffer, text: &str| {
         out.append("\"").and_then(|()| push_escaped(out, text)).and_then(|()| out.append("\""))
     };
     match value {
-        _ if depth > DEPTH_MAX => Err(format!("the value is nested more than {DEPTH_MAX} deep")),
+        _ if depth > DEPTH_MAX => Err(RunError::Limit(format!("the value is nested more than {DEPTH_MAX} deep"))),
         Value::Text(text) => quoted(out, text),
         Value::Time(nanos) => quoted(out, &Timestamp(*nanos).to_string()),
         Value::Bool(_) | Value::Int(_) => printf::push_value(out, value),
@@ -58,6 +59,6 @@ pub fn push_json(out: &mut TextBuffer, value: &Value, depth: usize) -> Result<()
             let fields = record.fields.iter().map(|(name, field)| ((*name).into(), field.clone()));
             push_json(out, &Value::Map(fields.collect()), depth + 1)
         }
-        Value::Complex(..) => Err(format!("unsupported type: {}", value.type_name())),
+        Value::Complex(..) => Err(RunError::Invalid(format!("unsupported type: {}", value.type_name()))),
     }
 }

@@ -6,10 +6,9 @@
 //! - steps, recursion, memory and output are limited, and work is reported to [`Runtime::spend`];
 //! - this crate does no I/O, and reads no clock.
 //!
-//! Errors are plain messages, as in Go, because callers only show them to the template's author.
-//!
 //! Start at [`Program::parse`] and [`run`].
 
+mod error;
 mod runtime;
 mod value;
 
@@ -27,6 +26,7 @@ mod time;
 
 pub use buffer::TextBuffer;
 pub use builtins::{title, url_query, wrong_count};
+pub use error::{ParseError, RunError};
 pub use execute::run;
 pub use json::push_json;
 pub use parse::Program;

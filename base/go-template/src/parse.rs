@@ -4,6 +4,7 @@ use super::builtins;
 use super::lex::{self, Kind, Token};
 use super::runtime::Dialect;
 use super::value::Value;
+use crate::error::ParseError;
 use crate::limits::{DEPTH_MAX, VARIABLES_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -98,10 +99,10 @@ struct Parser<'t> {
 
 impl Program {
     /// Parses a template. The error is the first syntax error, unknown function or undefined variable.
-    pub fn parse(text: &str, dialect: Dialect) -> Result<Program, String> {
+    pub fn parse(text: &str, dialect: Dialect) -> Result<Program, ParseError> {
         let mut parser = Parser {
             text,
-            tokens: &lex::tokens(text)?,
+            tokens: &lex::tokens(text).map_err(ParseError)?,
             end: 0,
             variables: dialect.variables.iter().map(|(name, _)| *name).chain(["$"]).collect(),
             depth: 0,
@@ -110,10 +111,10 @@ impl Program {
             used_names: Vec::new(),
             program: Program { dialect, ..Program::default() },
         };
-        match parser.list()? {
+        match parser.list().map_err(ParseError)? {
             (main, Ending::Template) => Ok(Program { main, ..parser.program }),
-            (_, Ending::End) => Err("unexpected {{end}}".to_owned()),
-            (_, Ending::Else) => Err("unexpected {{else}}".to_owned()),
+            (_, Ending::End) => Err(ParseError("unexpected {{end}}".to_owned())),
+            (_, Ending::Else) => Err(ParseError("unexpected {{else}}".to_owned())),
         }
     }
 

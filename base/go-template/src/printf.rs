@@ -5,6 +5,7 @@
 use super::buffer::TextBuffer;
 use super::time;
 use super::value::Value;
+use crate::error::RunError;
 use crate::limits::FORMAT_BYTES_MAX;
 
 /// Largest width or precision.
@@ -33,7 +34,7 @@ struct Format<'a> {
 }
 
 /// Appends a value as `%v` does.
-pub(super) fn push_value(out: &mut TextBuffer, value: &Value) -> Result<(), String> {
+pub(super) fn push_value(out: &mut TextBuffer, value: &Value) -> Result<(), RunError> {
     match value {
         Value::Text(text) => out.append(text),
         _ => Directive { verb: 'v', ..Directive::default() }.write(out, value),
@@ -41,15 +42,15 @@ pub(super) fn push_value(out: &mut TextBuffer, value: &Value) -> Result<(), Stri
 }
 
 /// Formats values as Go's `fmt.Sprint` does.
-pub fn print(values: &[Value], bytes_max: usize) -> Result<String, String> {
+pub fn print(values: &[Value], bytes_max: usize) -> Result<String, RunError> {
     joined(values, bytes_max, |pair| !pair.iter().any(|value| matches!(value, Value::Text(_))))
 }
 
-pub(super) fn println(values: &[Value], bytes_max: usize) -> Result<String, String> {
+pub(super) fn println(values: &[Value], bytes_max: usize) -> Result<String, RunError> {
     Ok(joined(values, bytes_max, |_| true)? + "\n")
 }
 
-fn joined(values: &[Value], bytes_max: usize, needs_space: fn(&[Value]) -> bool) -> Result<String, String> {
+fn joined(values: &[Value], bytes_max: usize, needs_space: fn(&[Value]) -> bool) -> Result<String, RunError> {
     let mut out = TextBuffer::new(bytes_max);
     for (place, value) in values.iter().enumerate() {
         if place > 0 && needs_space(&values[place - 1..=place]) {
@@ -60,9 +61,9 @@ fn joined(values: &[Value], bytes_max: usize, needs_space: fn(&[Value]) -> bool)
     Ok(out.text)
 }
 
-pub(super) fn printf(format: &str, values: &[Value], bytes_max: usize) -> Result<String, String> {
+pub(super) fn printf(format: &str, values: &[Value], bytes_max: usize) -> Result<String, RunError> {
     if format.len() > FORMAT_BYTES_MAX {
-        return Err(format!("the format is longer than {FORMAT_BYTES_MAX} bytes"));
+        return Err(RunError::Limit(format!("the format is longer than {FORMAT_BYTES_MAX} bytes")));
     }
     let mut out = TextBuffer::new(bytes_max);
     let mut format = Format { rest: format, values, next: 0, is_reordered: false, has_bad_index: false };
@@ -90,7 +91,7 @@ pub(super) fn printf(format: &str, values: &[Value], bytes_max: usize) -> Result
     Ok(out.text)
 }
 
-fn push_typed(out: &mut TextBuffer, value: &Value) -> Result<(), String> {
+fn push_typed(out: &mut TextBuffer, value: &Value) -> Result<(), RunError> {
     if *value != Value::Nil {
         out.text.push_str(value.type_name());
         out.text.push('=');
@@ -156,7 +157,7 @@ impl<'a> Format<'a> {
 }
 
 impl Directive {
-    fn write(self, out: &mut TextBuffer, value: &Value) -> Result<(), String> {
+    fn write(self, out: &mut TextBuffer, value: &Value) -> Result<(), RunError> {
         let is_syntax = self.sharp && self.verb == 'v';
         let text = match (value, self.verb) {
             (_, 'T') | (Value::Nil, 'v') => Some(self.padded(value.type_name())),

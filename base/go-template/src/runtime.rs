@@ -1,6 +1,7 @@
 //! What a caller adds to the language: names for parsing, and functions and limits for running.
 
 use super::value::Value;
+use crate::error::RunError;
 
 /// The names that a template may use in addition to Go's own.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,10 +27,10 @@ pub struct Settings {
 /// The caller's side of a running template. An error from any method ends the run.
 pub trait Runtime {
     /// Calls one of [`Dialect::functions`].
-    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String>;
+    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, RunError>;
 
     /// Counts work, so the caller can enforce a deadline. One unit is about the cost of handling one byte.
-    fn spend(&mut self, work: usize) -> Result<(), String>;
+    fn spend(&mut self, work: usize) -> Result<(), RunError>;
 
     /// Looks up `.name`, or a key of `index`.
     fn field(&self, of: &Value, name: &str) -> Option<Value> {

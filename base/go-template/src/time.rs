@@ -2,6 +2,7 @@
 
 use super::buffer::TextBuffer;
 use super::value::Value;
+use crate::error::RunError;
 use chrono::format::{Parsed, StrftimeItems};
 use chrono::{DateTime, Datelike, Timelike};
 
@@ -19,7 +20,7 @@ const LAYOUT: &[(&str, &str)] = &[
     ("-07", "+00"), ("Z07:00:00", "Z"), ("Z070000", "Z"), ("Z07:00", "Z"), ("Z0700", "Z"), ("Z07", "Z"),
 ];
 
-pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, String> {
+pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, RunError> {
     if let (Value::Time(time), "Format", [layout]) = (of, name, arguments) {
         return Ok(Value::text(&format_time(*time, layout.as_text()?, bytes_max)?));
     }
@@ -28,7 +29,9 @@ pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usi
         Value::Duration(duration) => duration_method(*duration, name, arguments),
         _ => None,
     };
-    result.ok_or_else(|| format!("can't evaluate {name} with these arguments in type {}", of.type_name()))
+    result.ok_or_else(|| {
+        RunError::Invalid(format!("can't evaluate {name} with these arguments in type {}", of.type_name()))
+    })
 }
 
 fn time_method(nanos: i64, name: &str, arguments: &[Value]) -> Option<Value> {
@@ -138,7 +141,7 @@ fn pieces(mut layout: &str) -> impl Iterator<Item = Piece<'_>> {
 }
 
 /// Writes nanoseconds since 1970 in a layout of Go, such as `2006-01-02`. Fails beyond `bytes_max`.
-pub fn format_time(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, String> {
+pub fn format_time(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, RunError> {
     let (time, mut out) = (DateTime::from_timestamp_nanos(nanos), TextBuffer::new(bytes_max));
     for piece in pieces(layout) {
         out.append(&match piece {

@@ -1,5 +1,6 @@
 //! The values of templates, with the types that they have in Prometheus.
 
+use crate::error::RunError;
 use std::sync::Arc;
 
 /// A value of Go. Cloning it is cheap.
@@ -131,12 +132,12 @@ impl Value {
     }
 
     /// Fails unless the value is a string.
-    pub fn as_text(&self) -> Result<&str, String> {
+    pub fn as_text(&self) -> Result<&str, RunError> {
         if let Value::Text(text) = self { Ok(text) } else { Err(self.wrong_type("string")) }
     }
 
     /// Returns the error for an argument of the wrong type.
-    pub fn wrong_type(&self, expected: &str) -> String {
-        format!("wrong type for value; expected {expected}; got {}", self.type_name())
+    pub fn wrong_type(&self, expected: &str) -> RunError {
+        RunError::Invalid(format!("wrong type for value; expected {expected}; got {}", self.type_name()))
     }
 }

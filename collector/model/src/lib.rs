@@ -25,6 +25,7 @@ mod proxy;
 mod quoted;
 mod record;
 mod regex_cost;
+mod regex_error;
 mod series;
 mod service;
 mod severity;
@@ -62,6 +63,7 @@ pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, Proxy
 pub use quoted::find_closing_quote;
 pub use record::{Record, RecordPosition};
 pub use regex_cost::regex_cost;
+pub use regex_error::RegexSyntaxError;
 pub use series::{
     Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Sample, SampleValue,
     Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,

@@ -10,7 +10,7 @@ use logql::RangeResults;
 use model::{Amount, AmountKind, Environment, Signal, Value};
 use promql::{Engine, Series, Settings, Steps};
 use record_store::{RecordStore, Snapshot};
-use rules::{Arrivals, LogMetric, Records, SearchRequest, Table, TableCell};
+use rules::{Arrivals, LogMetric, Records, RuleError, SearchRequest, Table, TableCell};
 use rules::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,7 @@ impl Records for StoredRecords<'_> {
         ArrivalCursor::at_end(&self.snapshot(signal), None).map(|cursor| cursor.after)
     }
 
-    fn search(&self, request: &SearchRequest) -> Result<Table, String> {
+    fn search(&self, request: &SearchRequest) -> Result<Table, RuleError> {
         let (guard, snapshot) = ((self.guard)(), self.snapshot(request.signal));
         let _regexes = guard.reserve(request.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let request = RuleRequest {
@@ -61,7 +61,8 @@ impl Records for StoredRecords<'_> {
             expected_groups: request.expected_groups.clone(),
             groups_max: if request.group_retention.is_zero() { 0 } else { SEARCH_GROUPS_MAX },
         };
-        let result = executor::rule_pipeline(&snapshot, &request, &guard).map_err(|error| error_chain(&error))?;
+        let result = executor::rule_pipeline(&snapshot, &request, &guard)
+            .map_err(|error| RuleError::Store(error_chain(&error)))?;
         let response = result.pipeline;
         if let Some(reason) = response.cut_short {
             return Err(incomplete(reason));
@@ -69,7 +70,7 @@ impl Records for StoredRecords<'_> {
         // `context` reads only around the newest matches.
         let table = table_of(&response.rows);
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
-            return Err("the search has too many matches for `context`; remove that pipe".to_owned());
+            return Err(RuleError::Limit("the search has too many matches for `context`; remove that pipe".to_owned()));
         }
         Ok(Table { groups: result.groups, ..table })
     }
@@ -80,16 +81,16 @@ impl Records for StoredRecords<'_> {
         step: Duration,
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RuleError> {
         let (guard, arrivals, group_retention) = ((self.guard)(), arrivals_of(&first.arrivals), first.group_retention);
         let request = SlidingRequest { first: pipeline_of(first), step, count, arrivals, group_retention };
         let _regexes = guard.reserve(first.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let ended =
             executor::sliding(&self.snapshot(first.signal), &request, &guard, &mut |rows| each(&table_of(rows)));
-        ended.map_err(|error| error_chain(&error))?.map(incomplete).map_or(Ok(()), Err)
+        ended.map_err(|error| RuleError::Store(error_chain(&error)))?.map(incomplete).map_or(Ok(()), Err)
     }
 
-    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, String> {
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, RuleError> {
         let (guard, snapshot) = ((self.guard)(), self.snapshot(Signal::Logs));
         let _regexes = guard.reserve(metric.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let Steps { first_ms, last_ms, step_ms } = steps;
@@ -101,14 +102,14 @@ impl Records for StoredRecords<'_> {
         };
         let count = |range| {
             let counted = executor::count_range(&snapshot, RangeRequest::of(range, windows), &guard);
-            let counted = counted.map_err(|error| error_chain(&error))?;
+            let counted = counted.map_err(|error| RuleError::Store(error_chain(&error)))?;
             counted.cut_short.map_or(Ok(counted), |reason| Err(incomplete(reason)))
         };
         let counts = metric.query.ranges.iter().map(count).collect::<Result<Vec<_>, _>>()?;
         let source = RangeResults { ranges: counts.iter().map(|one| &one.series[..]).collect(), first_ms, step_ms };
         let (watch, settings) = (guard.for_series(), Settings { lookback_ms: 1, ..Settings::default() });
         let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
-        match engine.range(&metric.promql, steps).map_err(|error| error.to_string())?.value {
+        match engine.range(&metric.promql, steps)?.value {
             promql::Value::Matrix(series) => Ok(series),
             promql::Value::Scalar { .. } | promql::Value::Text { .. } | promql::Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
@@ -132,7 +133,7 @@ fn pipeline_of(request: &SearchRequest) -> PipelineRequest {
     PipelineRequest { filter, pipes, range, rows_max: SEARCH_ROWS_MAX + 1, now: range.end }
 }
 
-fn incomplete(reason: CutShort) -> String {
+fn incomplete(reason: CutShort) -> RuleError {
     let advice = match reason {
         CutShort::Replaying => "the write-ahead log is still being replayed after a restart",
         CutShort::Damaged => "a part is damaged; see the collector's log",
@@ -140,7 +141,7 @@ fn incomplete(reason: CutShort) -> String {
         CutShort::Memory => "it exceeded the memory limit; group by fields with fewer values",
         CutShort::Deadline => "it timed out; narrow the search or shorten its window",
     };
-    format!("the search result is incomplete ({}): {advice}", reason.name())
+    RuleError::Store(format!("the search result is incomplete ({}): {advice}", reason.name()))
 }
 
 fn table_of(rows: &PipelineRows) -> Table {

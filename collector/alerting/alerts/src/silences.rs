@@ -31,7 +31,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 use tokio::sync::watch;
 
 /// A label matcher, as in Alertmanager's API. A missing label has an empty value.
@@ -73,7 +72,7 @@ impl Matcher {
                     other => other.to_string(),
                 })
             };
-            let pattern = promql::from_re2(&self.value)?;
+            let pattern = promql::from_re2(&self.value).map_err(|error| error.to_string())?;
             // The size limit applies only after the classes are built, which can take many seconds.
             if regex_cost(&pattern) > REGEX_COST_MAX {
                 return Err("it has too many large character classes".to_owned());

@@ -13,6 +13,7 @@
 mod source;
 
 use crate::alert::AlertState;
+use crate::error::RuleError;
 use crate::file::RuleFile;
 use crate::group::{Group, History, with};
 use crate::limits::BACKTEST_UNMATCHED_MAX;
@@ -34,7 +35,7 @@ pub trait Archive: Querier + Sync {
     ///
     /// # Errors
     /// That of `work`, or why the series cannot be read.
-    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String>;
+    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), RuleError>) -> Result<(), RuleError>;
 }
 
 /// Rule files, and the time over which they are run.
@@ -127,7 +128,7 @@ impl Backtest<'_> {
                     run.follow(&series, steps, engine.watch)
                 });
                 if let Err(error) = done {
-                    run.outcome.error = Some(error);
+                    run.outcome.error = Some(error.to_string());
                     break;
                 }
                 first_ms = last_ms.saturating_add(step_ms);
@@ -190,12 +191,12 @@ struct Run<'a> {
 
 impl Run<'_> {
     /// Evaluates the rule at each step, with these series as its results.
-    fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QueryWatch) -> Result<(), String> {
+    fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QueryWatch) -> Result<(), RuleError> {
         let are_labels_fixed = self.rule.labels.iter().all(|(_, template)| template.is_fixed());
         let (mut read, mut present, mut before) = (vec![0; series.len()], Vec::new(), Vec::new());
         let (mut is_steady, mut held) = (false, 0);
         for time_ms in times_of(steps) {
-            watch.worked(1 + series.len()).map_err(|error| error.to_string())?;
+            watch.worked(1 + series.len())?;
             self.outcome.evaluations += 1;
             present.clear();
             for (place, (one, read)) in series.iter().zip(&mut read).enumerate() {
@@ -215,14 +216,16 @@ impl Run<'_> {
             };
             let mut hold = |bytes: isize| {
                 held += bytes;
-                watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(|error| error.to_string())
+                watch.holds(bytes).and_then(|()| watch.worked(0)).map_err(RuleError::from)
             };
             let evaluated = self.evaluate(&present.iter().map(point).collect::<Vec<_>>(), time_ms, &mut hold)?;
             let kept: isize = self.history.alerts.keys().map(alert_bytes).sum();
-            watch.holds(kept - std::mem::replace(&mut held, kept)).map_err(|error| error.to_string())?;
+            watch.holds(kept - std::mem::replace(&mut held, kept))?;
             let mut alerts = self.history.alerts.values();
             is_steady = evaluated.is_ok() && alerts.all(|alert| alert.fired_ms.is_some() && alert.missing_ms.is_none());
-            self.outcome.error = self.outcome.error.take().or(evaluated.err());
+            if let Err(error) = evaluated {
+                self.outcome.error.get_or_insert_with(|| error.to_string());
+            }
             std::mem::swap(&mut present, &mut before);
         }
         Ok(())
@@ -233,8 +236,8 @@ impl Run<'_> {
         &mut self,
         points: &[Point],
         query_ms: i64,
-        hold: &mut dyn FnMut(isize) -> Result<(), String>,
-    ) -> Result<Result<(), String>, String> {
+        hold: &mut dyn FnMut(isize) -> Result<(), RuleError>,
+    ) -> Result<Result<(), RuleError>, RuleError> {
         if let Err(error) = self.group.check_limit(points.len()) {
             return Ok(Err(error));
         }
@@ -245,7 +248,7 @@ impl Run<'_> {
             let labels = with(point, &self.rule.labels, ("alertname", name), &mut expander);
             hold(alert_bytes(&labels))?;
             if seen.insert(labels, point).is_some() {
-                return Ok(Err(format!("two series produce the same alert: {:?}", point.labels)));
+                return Ok(Err(RuleError::Invalid(format!("two series produce the same alert: {:?}", point.labels))));
             }
         }
         let values =

@@ -1,6 +1,7 @@
 //! Rules that are evaluated one after the other.
 
 use crate::alert::{Alert, AlertState, RESEND_INTERVAL};
+use crate::error::RuleError;
 use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
@@ -163,11 +164,11 @@ impl Group {
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
                 Ok(RuleQuery::Metrics(query)) => {
-                    querier.ask(query, query_ms).map_err(|error| error.to_string()).and_then(points_of)
+                    querier.ask(query, query_ms).map_err(RuleError::from).and_then(points_of)
                 }
                 Ok(RuleQuery::Logs(metric)) => log_points(metric, query_ms, querier),
                 Ok(RuleQuery::Records(search)) => state.search(&search.clone(), self.interval, query_ms, querier),
-                Err(invalid) => Err(invalid.reason.clone()),
+                Err(invalid) => Err(RuleError::Invalid(invalid.reason.clone())),
             };
             let mut expander = Expander::new(querier, &self.external, query_ms);
             let samples = points.and_then(|points| {
@@ -182,7 +183,7 @@ impl Group {
             });
             // A later rule may ask for them at once.
             let error = samples.map(|samples| state.write(samples, query_ms, sink)).err();
-            let error = error.or(state.late_error.take());
+            let error = error.map(|error| error.to_string()).or(state.late_error.take());
             state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
             state.history.forget_oldest_ends();
             let name = state.rule.name();
@@ -201,9 +202,9 @@ impl Group {
         evaluated
     }
 
-    pub(crate) fn check_limit(&self, series: usize) -> Result<(), String> {
+    pub(crate) fn check_limit(&self, series: usize) -> Result<(), RuleError> {
         if self.limit > 0 && series > self.limit {
-            return Err(format!("{series} series exceed the group's limit of {}", self.limit));
+            return Err(RuleError::Limit(format!("{series} series exceed the group's limit of {}", self.limit)));
         }
         Ok(())
     }
@@ -269,7 +270,7 @@ impl Group {
     }
 }
 
-fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, String> {
+fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, RuleError> {
     let Some(records) = querier.records() else { return Ok(Vec::new()) };
     let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
     let point = |one: promql::Series| {
@@ -386,10 +387,10 @@ impl RuleState {
         interval: Duration,
         time_ms: i64,
         querier: &dyn Querier,
-    ) -> Result<Vec<Point>, String> {
+    ) -> Result<Vec<Point>, RuleError> {
         let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(Vec::new()) };
         if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(querier)) {
-            return Err(error.clone());
+            return Err(RuleError::Repeated(error.clone()));
         }
         let (request, newest) = (search.request(time_ms)?, records.newest_sequences(search.signal));
         let alerted = self.history.alerts.values().filter(|alert| alert.is_active());
@@ -434,14 +435,14 @@ impl RuleState {
         self.history.alerts.retain(|_, alert| alert.state != AlertState::Pending || alert.active_ms >= oldest_ms);
     }
 
-    fn take(&mut self, points: Vec<Point>, now_ms: i64, expander: &mut Expander<'_>) -> Result<Samples, String> {
+    fn take(&mut self, points: Vec<Point>, now_ms: i64, expander: &mut Expander<'_>) -> Result<Samples, RuleError> {
         match &self.rule.kind {
             RuleKind::Record(name) => {
                 let mut samples = BTreeMap::new();
                 for point in points {
                     let labels = with(&point, &self.rule.labels, (NAME_LABEL, name), expander);
                     if samples.insert(labels.clone(), (point.value, point.histogram.as_ref().map(recorded))).is_some() {
-                        return Err(format!("two series have the same labels: {labels:?}"));
+                        return Err(RuleError::Invalid(format!("two series have the same labels: {labels:?}")));
                     }
                 }
                 Ok(samples.into_iter().collect())
@@ -461,7 +462,7 @@ impl RuleState {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
                     };
                     if seen.insert(labels.clone(), (value, rule.annotations.iter().map(text).collect())).is_some() {
-                        return Err(format!("two series produce the same alert: {labels:?}"));
+                        return Err(RuleError::Invalid(format!("two series produce the same alert: {labels:?}")));
                     }
                 }
                 self.history.update(rule, seen, now_ms);

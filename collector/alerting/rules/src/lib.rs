@@ -10,6 +10,7 @@
 //!
 //! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past.
 
+mod error;
 mod file;
 mod log_metric;
 mod notation;
@@ -33,6 +34,7 @@ mod unit_test;
 
 pub use alert::{Alert, AlertState, RESEND_INTERVAL, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
+pub use error::RuleError;
 pub use file::{Problem, RuleFile};
 pub use group::{Evaluated, Group, GroupView, RuleView};
 pub use limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};

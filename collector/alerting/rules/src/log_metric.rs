@@ -3,6 +3,7 @@
 //! Both languages accept `rate({app="cart"}[5m])`. In PromQL it would read every metric with that label, which few rules
 //! want. So an `expr` that is valid LogQL and selects no `__name__` is LogQL.
 
+use crate::error::RuleError;
 use logql::{MetricQuery, SERVICE_NAME};
 use model::{Field, Filter, LabelSet, NAME_LABEL, QueryWatch, Signal};
 use promql::Query;
@@ -25,17 +26,19 @@ impl LogMetric {
     ///
     /// # Errors
     /// Why it is not a metric query in LogQL.
-    pub fn parse(text: &str, watch: &dyn QueryWatch) -> Result<Option<LogMetric>, String> {
-        let parsed = logql::parse(text, promql::from_re2).map_err(|error| error.to_string())?;
+    pub fn parse(text: &str, watch: &dyn QueryWatch) -> Result<Option<LogMetric>, RuleError> {
+        let parsed = logql::parse(text, promql::from_re2)?;
         let logql::Query::Metric(query) = parsed.query else {
-            return Err("a rule needs a number, not lines; count them with count_over_time({…}[5m])".to_owned());
+            return Err(RuleError::Invalid(
+                "a rule needs a number, not lines; count them with count_over_time({…}[5m])".to_owned(),
+            ));
         };
         let mut labels = query.ranges.iter().flat_map(|range| &range.logs.selected_labels);
         if query.ranges.is_empty() || labels.any(|name| **name == *NAME_LABEL) {
             return Ok(None);
         }
-        watch.holds(isize::try_from(parsed.regex_bytes).unwrap_or(isize::MAX)).map_err(|error| error.to_string())?;
-        let promql = Query::parse_under(&query.promql, watch).map_err(|error| error.to_string())?;
+        watch.holds(isize::try_from(parsed.regex_bytes).unwrap_or(isize::MAX))?;
+        let promql = Query::parse_under(&query.promql, watch)?;
         Ok(Some(LogMetric { text: text.trim().into(), query: query.into(), promql, regex_bytes: parsed.regex_bytes }))
     }
 

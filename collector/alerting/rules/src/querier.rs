@@ -1,6 +1,7 @@
 //! How rules and templates run queries, and read their results.
 
 use crate::alert::RESEND_INTERVAL;
+use crate::error::RuleError;
 use crate::search::Records;
 use model::LabelSet;
 use promql::{Point, PromqlError, Query, QueryOutput, Value};
@@ -18,7 +19,7 @@ pub trait Querier {
     ///
     /// # Errors
     /// Why templates must end before their own time limit.
-    fn check_limits(&self) -> Result<(), String> {
+    fn check_limits(&self) -> Result<(), RuleError> {
         Ok(())
     }
 
@@ -38,14 +39,14 @@ pub trait Querier {
     }
 }
 
-pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, String> {
+pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, RuleError> {
     Ok(match result.value {
         Value::Vector(points) => points,
         Value::Scalar { time_ms, value } => {
             vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
         }
         Value::Text { .. } | Value::Matrix(_) => {
-            return Err("the query must return a scalar or an instant vector".to_owned());
+            return Err(RuleError::Invalid("the query must return a scalar or an instant vector".to_owned()));
         }
     })
 }

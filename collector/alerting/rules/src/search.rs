@@ -15,6 +15,7 @@ mod curves;
 mod late;
 mod silence;
 
+use crate::error::RuleError;
 use crate::limits::{LINK_VALUE_BYTES_MAX, SEARCH_ROWS_MAX};
 use crate::log_metric::LogMetric;
 use basics::Timestamp;
@@ -43,7 +44,7 @@ pub trait Records {
     ///
     /// # Errors
     /// Why there is none, or only a part of it.
-    fn search(&self, request: &SearchRequest) -> Result<Table, String>;
+    fn search(&self, request: &SearchRequest) -> Result<Table, RuleError>;
 
     /// Answers a search for `count` windows, each `step` after the one before, until `each` returns false. Its first
     /// pipe other than `where` and `parse` must be a `stats` by fields.
@@ -56,13 +57,13 @@ pub trait Records {
         step: Duration,
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String>;
+    ) -> Result<(), RuleError>;
 
     /// The series of a metric query in LogQL, each with its samples at these steps.
     ///
     /// # Errors
     /// Why not all lines were counted.
-    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, String>;
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, RuleError>;
 }
 
 /// One evaluation of a search.
@@ -156,24 +157,24 @@ impl Search {
     ///
     /// # Errors
     /// What is wrong with it.
-    pub fn parse(text: &str, signal: Signal, window: Duration) -> Result<Search, String> {
+    pub fn parse(text: &str, signal: Signal, window: Duration) -> Result<Search, RuleError> {
         let (group_retention, at_zero, columns, place) = Default::default();
         let mut search = Search { text: text.trim().into(), signal, window, group_retention, at_zero, columns, place };
         let pipes = search.request(0)?.pipes;
         let columns = columns_of(&pipes);
         search.at_zero = silence::AtZero::of(&pipes);
         if columns.iter().any(|(_, role)| *role == Role::TimeBucket) {
-            return Err(
-                "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned()
-            );
+            return Err(RuleError::Invalid(
+                "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned(),
+            ));
         }
         let mut names = BTreeSet::from(["alertname".to_owned(), model::NAME_LABEL.to_owned()]);
         let mut labels = columns.iter().filter(|(_, role)| matches!(role, Role::Label(_)));
         if let Some((column, _)) = labels.find(|(column, _)| !names.insert(label_name(column))) {
             let label = label_name(column);
-            return Err(format!(
+            return Err(RuleError::Invalid(format!(
                 "`{column}` would become the label {label:?}, which is already in use; rename it with `as`"
-            ));
+            )));
         }
         search.columns = columns.into();
         Ok(search)
@@ -189,11 +190,10 @@ impl Search {
     }
 
     /// The evaluation at a time. Relative times in the text are counted from there.
-    pub(crate) fn request(&self, time_ms: i64) -> Result<SearchRequest, String> {
+    pub(crate) fn request(&self, time_ms: i64) -> Result<SearchRequest, RuleError> {
         let (end, signal) = (Timestamp::from_millis(time_ms), self.signal);
         let present = Present { now: end, zone: Zone::Utc, signal };
-        let (filter, mut pipes) =
-            search_lang::parse_pipeline(&self.text, present).map_err(|error| error.to_string())?;
+        let (filter, mut pipes) = search_lang::parse_pipeline(&self.text, present)?;
         match pipes.iter().enumerate().find(|(_, pipe)| is_aggregate(pipe)) {
             None => pipes.push(count_by(None)),
             // Only a `stats` can slide, and merges a number with its text.
@@ -223,11 +223,11 @@ impl Search {
 
     /// The series of a result. A row whose figure is missing is left out, or counts 0 where silence matters. Without any
     /// figure the value is 1.
-    pub(crate) fn points(&self, table: &Table, time_ms: i64) -> Result<Vec<Point>, String> {
+    pub(crate) fn points(&self, table: &Table, time_ms: i64) -> Result<Vec<Point>, RuleError> {
         if table.rows.len() > SEARCH_ROWS_MAX {
-            return Err(format!(
+            return Err(RuleError::Limit(format!(
                 "the search returned more than {SEARCH_ROWS_MAX} rows; end it with `where` or `limit`"
-            ));
+            )));
         }
         if table.rows.is_empty() {
             return Ok(Vec::new());

@@ -16,7 +16,7 @@ use crate::limits::{
     TEXT_BYTES_MAX,
 };
 use crate::querier::Querier;
-use go_template::{Dialect, Program, Runtime, Settings, Struct, Value};
+use go_template::{Dialect, Program, RunError, Runtime, Settings, Struct, Value};
 use model::{InterruptibleRegex, LabelSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ pub struct Template {
     program: Option<Arc<Program>>,
 }
 
-/// What is wrong with a text.
+/// Why a template cannot be parsed or expanded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct TemplateError(String);
@@ -64,8 +64,11 @@ impl Template {
     /// # Errors
     /// The first syntax error, unknown function or undefined variable.
     pub fn parse(text: &str) -> Result<Template, TemplateError> {
-        let program =
-            text.contains("{{").then(|| Program::parse(text, PROMETHEUS)).transpose().map_err(TemplateError)?;
+        let program = text
+            .contains("{{")
+            .then(|| Program::parse(text, PROMETHEUS))
+            .transpose()
+            .map_err(|error| TemplateError(error.to_string()))?;
         Ok(Template { text: text.into(), program: program.map(Arc::new) })
     }
 
@@ -140,14 +143,15 @@ impl<'a> Expander<'a> {
             ("Value", Value::Float(value)),
         ];
         let data = Value::Struct(Arc::new(Struct { type_name: "struct", fields }));
-        let expanded = self.querier.check_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
+        let expanded = self.check_query_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
             let left = self.bytes_left.checked_sub(text.len());
-            self.bytes_left =
-                left.ok_or(format!("the expanded templates of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
+            self.bytes_left = left.ok_or_else(|| {
+                RunError::Limit(format!("the expanded templates of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))
+            })?;
             Ok(text)
         });
-        expanded.unwrap_or_else(|reason| {
-            let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
+        expanded.unwrap_or_else(|error| {
+            let reason: String = error.to_string().chars().take(REASON_CHARS_MAX).collect();
             let name = format!("{name:.QUOTED_NAME_CHARS_MAX$}");
             let text = format!("<error expanding template: error executing template __alert_{name}: {reason}>");
             self.failure.get_or_insert(reason);
@@ -155,27 +159,34 @@ impl<'a> Expander<'a> {
         })
     }
 
-    fn run(&mut self, program: &Program, data: &Value) -> Result<String, String> {
+    fn run(&mut self, program: &Program, data: &Value) -> Result<String, RunError> {
         (self.queries, self.work) = (0, 0);
         let settings =
             Settings { text_bytes_max: TEXT_BYTES_MAX, total_bytes_max: EXPANSION_BYTES_MAX, is_json: self.is_json };
         go_template::run(program, data, self, settings)
     }
 
-    fn check_deadline(&self) -> Result<(), String> {
+    fn check_query_limits(&self) -> Result<(), RunError> {
+        self.querier.check_limits().map_err(|error| RunError::Runtime(error.to_string()))
+    }
+
+    fn check_deadline(&self) -> Result<(), RunError> {
         if self.querier.monotonic() > self.deadline {
-            return Err(format!("the templates of this rule took more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
+            return Err(RunError::Limit(format!(
+                "the templates of this rule took more than {} s",
+                RULE_TEXT_TIME_MAX.as_secs()
+            )));
         }
-        self.querier.check_limits()
+        self.check_query_limits()
     }
 }
 
 impl Runtime for Expander<'_> {
-    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, RunError> {
         functions::call(name, arguments, self)
     }
 
-    fn spend(&mut self, work: usize) -> Result<(), String> {
+    fn spend(&mut self, work: usize) -> Result<(), RunError> {
         self.work += work;
         if self.work < WORK_PER_CHECK {
             return Ok(());

@@ -8,6 +8,7 @@
 pub(crate) mod store;
 
 use crate::alert::AlertState;
+use crate::error::RuleError;
 use crate::file::{Problem, RuleFile};
 use crate::group::Group;
 use crate::limits::{TEST_EVALUATIONS_MAX, TEST_SAMPLES_MAX};
@@ -159,7 +160,7 @@ impl Run<'_> {
         let text = case.text_of("expr")?;
         let subject = format!("`{}` at {}", text.trim(), case.get("eval_time").map_or(Ok("0"), Node::text)?);
         let result = Query::parse(text).and_then(|query| self.store.ask(&query, time_ms));
-        let points = result.map_err(|error| error.to_string()).and_then(points_of);
+        let points = result.map_err(RuleError::from).and_then(points_of);
         let points = points.map_err(|error| case.error(format!("{subject}: {error}")))?;
         let mut expected = Vec::new();
         for sample in case.list_of("exp_samples")? {
@@ -264,12 +265,8 @@ fn series_of(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
 }
 
 fn items_of(node: &Node, key: &str) -> Result<Vec<Item>, LocatedError> {
-    notation::items(node.text_of(key)?).map_err(|rest| {
-        let rest: String = rest.chars().take(40).collect();
-        node.error(format!(
-            "{key}: invalid or too long from {rest:?} on; write 1, 1x5, 1+2x5, _, _x5, stale or {{{{count:1}}}}"
-        ))
-    })
+    notation::items(node.text_of(key)?)
+        .map_err(|error| node.error(format!("{key}: {error}; write 1, 1x5, 1+2x5, _, _x5, stale or {{{{count:1}}}}")))
 }
 
 fn number_of(sample: &Node) -> Result<f64, LocatedError> {

@@ -100,7 +100,10 @@ impl Rule {
                 .collect::<Result<_, _>>()?,
             separator: text("separator", ";")?.to_owned(),
             pattern: Pattern(
-                promql::from_re2(text("regex", "(.*)")?).and_then(compile).map_err(|problem| node.error(problem))?,
+                promql::from_re2(text("regex", "(.*)")?)
+                    .map_err(|error| error.to_string())
+                    .and_then(compile)
+                    .map_err(|problem| node.error(problem))?,
             ),
             modulus: modulus.ok_or_else(|| node.error("modulus must be a whole number above 0"))?,
             target,

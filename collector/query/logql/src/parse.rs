@@ -9,10 +9,11 @@ use crate::labels::sanitized;
 use crate::limits::{DEPTH_MAX, ITEMS_MAX, TEXT_BYTES_MAX};
 use crate::query::{Parsed, Query};
 use crate::tokens::{Kind, Token, tokens};
+use model::RegexSyntaxError;
 
 /// Rewrites a regular expression of RE2 for the crate `regex`, or says what is wrong with it. PromQL has the same syntax,
 /// and its crate has the one translator.
-pub type Re2 = fn(&str) -> Result<String, String>;
+pub type Re2 = fn(&str) -> Result<String, RegexSyntaxError>;
 
 /// Reads a log query or a metric query.
 pub fn parse(text: &str, re2: Re2) -> Result<Parsed, LogqlError> {
@@ -101,6 +102,11 @@ impl<'t> Parser<'t> {
         let value = read(self, &text).map_err(|message| self.error_here(message))?;
         self.at += 1;
         Ok(value)
+    }
+
+    /// Rewrites a regular expression of RE2. The error is a message for [`Parser::string`].
+    fn translate_re2(&self, pattern: &str) -> Result<String, String> {
+        (self.re2)(pattern).map_err(|error| error.to_string())
     }
 
     /// One or more items with commas between them.

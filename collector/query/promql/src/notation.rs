@@ -52,11 +52,16 @@ pub fn labels(text: &str) -> Option<(LabelSet, &str)> {
     }
 }
 
+/// An item is invalid, or makes its series too long.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("invalid or too long from {excerpt:?} on")]
+pub struct ItemError {
+    /// The first characters from that item on.
+    excerpt: String,
+}
+
 /// Reads the values of a series.
-///
-/// # Errors
-/// The text from the first item that is invalid or that makes the series too long.
-pub fn items(text: &str) -> Result<Vec<Item>, &str> {
+pub fn items(text: &str) -> Result<Vec<Item>, ItemError> {
     let (mut items, mut room, mut rest) = (Vec::new(), ITEMS_MAX, text.trim_start());
     while !rest.is_empty() {
         let after = if rest.starts_with("{{") {
@@ -65,7 +70,7 @@ pub fn items(text: &str) -> Result<Vec<Item>, &str> {
             let (word, after) = first_word(rest);
             sequence(word, &mut items, &mut room).map(|()| after)
         };
-        rest = after.ok_or(rest)?.trim_start();
+        rest = after.ok_or_else(|| ItemError { excerpt: rest.chars().take(40).collect() })?.trim_start();
     }
     Ok(items)
 }

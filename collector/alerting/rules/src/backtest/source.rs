@@ -5,6 +5,7 @@
 //! sees that history.
 
 use super::{Archive, rules_of, times_of};
+use crate::error::RuleError;
 use crate::file::RuleFile;
 use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
 use crate::rule::{RuleKind, RuleQuery};
@@ -56,7 +57,7 @@ impl<'a> BacktestSource<'a> {
     }
 
     /// The series of a query, each with its samples at these steps.
-    pub(super) fn series(&mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, String> {
+    pub(super) fn series(&mut self, query: &RuleQuery, steps: Steps) -> Result<Vec<Series>, RuleError> {
         let query = match query {
             RuleQuery::Records(search) => return self.rows(search, steps),
             RuleQuery::Logs(metric) => {
@@ -70,11 +71,11 @@ impl<'a> BacktestSource<'a> {
         };
         self.levels += query.levels();
         if self.levels > LEVELS_MAX {
-            return Err(format!(
+            return Err(RuleError::Limit(format!(
                 "with its recording rules expanded, the query is nested more than {LEVELS_MAX} levels deep"
-            ));
+            )));
         }
-        match (Engine { source: &*self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {
+        match (Engine { source: &*self, ..self.stored }).range(query, steps)?.value {
             Value::Matrix(series) => Ok(series),
             Value::Scalar { .. } | Value::Text { .. } | Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
@@ -82,7 +83,7 @@ impl<'a> BacktestSource<'a> {
         }
     }
 
-    fn rows(&self, search: &Search, steps: Steps) -> Result<Vec<Series>, String> {
+    fn rows(&self, search: &Search, steps: Steps) -> Result<Vec<Series>, RuleError> {
         let Some(records) = self.archive.records() else { return Ok(Vec::new()) };
         let mut series = BTreeMap::<LabelSet, Samples>::new();
         let mut add = |table: &Table, time_ms: i64| {
@@ -92,7 +93,7 @@ impl<'a> BacktestSource<'a> {
             }
             self.hold(bytes + points.len() * SAMPLE_BYTES)?;
             points.into_iter().for_each(|point| series.entry(point.labels).or_default().push(time_ms, point.value));
-            Ok::<(), String>(())
+            Ok::<(), RuleError>(())
         };
         let mut times = times_of(steps);
         if let Some(first) = search.sliding_request(steps.first_ms) {
@@ -112,10 +113,10 @@ impl<'a> BacktestSource<'a> {
         Ok(series.into_iter().map(|(labels, samples)| Series { labels, samples }).collect())
     }
 
-    fn hold(&self, bytes: usize) -> Result<(), String> {
+    fn hold(&self, bytes: usize) -> Result<(), RuleError> {
         let watch = self.stored.watch;
         let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
-        held.and_then(|()| watch.worked(1 + bytes / SAMPLE_BYTES)).map_err(|error| error.to_string())
+        held.and_then(|()| watch.worked(1 + bytes / SAMPLE_BYTES)).map_err(RuleError::from)
     }
 
     /// The metric that a selection names, if recording rules make it.
@@ -127,11 +128,13 @@ impl<'a> BacktestSource<'a> {
     }
 
     /// The selected series that the rules of this name would have written.
-    fn record(&self, name: &'a str, selection: &SeriesSelection) -> Result<BTreeMap<LabelSet, Samples>, String> {
+    fn record(&self, name: &'a str, selection: &SeriesSelection) -> Result<BTreeMap<LabelSet, Samples>, RuleError> {
         if self.within.len() == BACKTEST_DEPTH_MAX {
-            return Err(format!("more than {BACKTEST_DEPTH_MAX} recording rules build on each other"));
+            return Err(RuleError::Limit(format!(
+                "more than {BACKTEST_DEPTH_MAX} recording rules build on each other"
+            )));
         }
-        self.stored.watch.worked(0).map_err(|error| error.to_string())?;
+        self.stored.watch.worked(0)?;
         let inner = || BacktestSource {
             within: self.within.iter().copied().chain([name]).collect(),
             levels: self.levels + BACKTEST_RECORDING_LEVELS,

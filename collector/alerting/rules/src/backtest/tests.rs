@@ -43,7 +43,7 @@ impl Querier for Stored {
 }
 
 impl Archive for Stored {
-    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String> {
+    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), RuleError>) -> Result<(), RuleError> {
         let source = self.series.lock().unwrap().copy_of_series();
         work(Engine { source: &source, watch: &Unwatched, workers: &Alone, settings: &Settings::default() })
     }
@@ -54,11 +54,11 @@ impl crate::Records for Stored {
         None
     }
 
-    fn search(&self, _: &SearchRequest) -> Result<Table, String> {
+    fn search(&self, _: &SearchRequest) -> Result<Table, RuleError> {
         Ok(Table::default())
     }
 
-    fn log_metric(&self, _: &crate::LogMetric, _: Steps) -> Result<Vec<Series>, String> {
+    fn log_metric(&self, _: &crate::LogMetric, _: Steps) -> Result<Vec<Series>, RuleError> {
         Ok(Vec::new())
     }
 
@@ -68,7 +68,7 @@ impl crate::Records for Stored {
         step: Duration,
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RuleError> {
         for shift in (0..count).map(|number| step * number) {
             let times =
                 self.records_ms.iter().map(|time_ms| basics::Timestamp::from_millis(*time_ms).saturating_sub(shift));

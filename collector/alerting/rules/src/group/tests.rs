@@ -1,6 +1,7 @@
 use super::*;
 use crate::template::Template;
 use model::{Bucket, BucketLayout, Exemplar, ResetHint, SeriesNumber, is_stale};
+use promql::{PromqlError, Query, QueryOutput, Value};
 use std::cell::RefCell;
 
 const MINUTE: i64 = 60_000;

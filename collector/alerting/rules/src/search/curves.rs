@@ -1,6 +1,7 @@
 //! The values of a search over a range of time, for a chart.
 
 use super::{Records, Search, Table};
+use crate::error::RuleError;
 use crate::limits::{BACKTEST_WINDOW_STEPS_MAX, CURVE_POINTS, CURVE_QUERIES};
 use basics::millis;
 use model::LabelSet;
@@ -28,7 +29,7 @@ impl Search {
         records: &dyn Records,
         is_wanted: &dyn Fn(&LabelSet) -> bool,
         lines_max: usize,
-    ) -> Result<Curves, String> {
+    ) -> Result<Curves, RuleError> {
         let points = if self.sliding_request(range.end).is_some() { CURVE_POINTS } else { CURVE_QUERIES };
         let span_ms = range.end - range.start;
         let least_ms = (span_ms / points).max(millis(self.window) / BACKTEST_WINDOW_STEPS_MAX);
@@ -46,7 +47,7 @@ impl Search {
                 }
             }
             place += 1;
-            Ok::<(), String>(())
+            Ok::<(), RuleError>(())
         };
         if let Some(first) = times_ms.first().and_then(|first_ms| self.sliding_request(*first_ms)) {
             let (count, mut added) = (u32::try_from(times_ms.len()).unwrap_or(u32::MAX), Ok(()));

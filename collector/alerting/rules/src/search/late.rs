@@ -8,6 +8,7 @@
 //! Start at [`LateAlerts::update`].
 
 use super::{Arrivals, Records, Search, SearchRequest, Sequences, Table, count_by, is_of_one_row};
+use crate::error::RuleError;
 use crate::limits::{BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX, BACKTEST_WINDOW_STEPS_MAX, SEARCH_ROWS_MAX};
 use crate::limits::{LATE_PERIODS_MAX, LATE_SHARE_OF_WINDOW, LATE_STREAKS_MAX, LATE_TIME_MAX};
 use crate::querier::Querier;
@@ -91,7 +92,7 @@ impl LateAlerts {
         after: Sequences,
         schedule: Schedule,
         querier: &dyn Querier,
-    ) -> Result<(), String> {
+    ) -> Result<(), RuleError> {
         let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(()) };
         let now_ms = current.range.end.as_millis();
         // Every exporter is some seconds behind, which must not cost further scans.
@@ -118,7 +119,7 @@ impl LateAlerts {
             let count = (last_ms - at_or_before(period.start - millis(schedule.hold))) / step_ms + 1;
             let count_max = if can_slide { BACKTEST_STEPS_MAX } else { BACKTEST_QUERIES_MAX };
             if count > count_max {
-                outcome = Err(format!("they lie in more than {count_max} windows"));
+                outcome = Err(RuleError::Limit(format!("they lie in more than {count_max} windows")));
             }
             let count = count.clamp(1, count_max);
             let first_ms = last_ms - (count - 1) * step_ms;
@@ -170,7 +171,7 @@ fn periods(
     width_ms: i64,
     window_ms: i64,
     records: &dyn Records,
-) -> Result<Vec<Range<i64>>, String> {
+) -> Result<Vec<Range<i64>>, RuleError> {
     let step = TimeStep::utc(Duration::from_millis(width_ms.unsigned_abs()));
     let newest_first = Pipe::Sort(vec![SortKey { field: Field::Time, is_descending: true }]);
     let tests = late.pipes.iter().take_while(|pipe| is_of_one_row(pipe)).cloned();
@@ -193,7 +194,7 @@ fn streaks(
     request: SearchRequest,
     Windows { first_ms, step_ms, count }: Windows,
     (records, is_over): (&dyn Records, &dyn Fn() -> bool),
-) -> Result<BTreeMap<LabelSet, Vec<Streak>>, String> {
+) -> Result<BTreeMap<LabelSet, Vec<Streak>>, RuleError> {
     let ending = |end_ms| {
         let end = Timestamp::from_millis(end_ms);
         SearchRequest { range: TimeRange { start: end.saturating_sub(search.window), end }, ..request.clone() }
@@ -201,7 +202,7 @@ fn streaks(
     let (mut all, mut streak_count, mut end_ms) = (BTreeMap::<LabelSet, Vec<Streak>>::new(), 0, first_ms);
     let mut add = |table: &Table| {
         if is_over() {
-            return Err("they took too long".to_owned());
+            return Err(RuleError::Limit("they took too long".to_owned()));
         }
         for Point { labels, value, .. } in search.points(table, end_ms)? {
             if !search.raises_alert(value) {
@@ -216,7 +217,11 @@ fn streaks(
             }
         }
         end_ms += step_ms;
-        if streak_count > LATE_STREAKS_MAX { Err("they raise too many alerts".to_owned()) } else { Ok(()) }
+        if streak_count > LATE_STREAKS_MAX {
+            Err(RuleError::Limit("they raise too many alerts".to_owned()))
+        } else {
+            Ok(())
+        }
     };
     if request.can_slide() {
         let mut added = Ok(());

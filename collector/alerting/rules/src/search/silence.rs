@@ -7,6 +7,7 @@
 use super::{
     Arrivals, GroupTexts, Records, Role, Search, SearchRequest, Sequences, Table, columns_of, is_aggregate, label_name,
 };
+use crate::error::RuleError;
 use crate::limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX};
 use basics::millis;
 use model::{Comparison, Field, Filter, LabelSet, Literal, Pipe, TextTarget, TimeRange};
@@ -126,7 +127,7 @@ impl KnownGroups {
         newest: Option<Sequences>,
         alerted: impl Iterator<Item = GroupTexts>,
         records: &dyn Records,
-    ) -> Result<Table, String> {
+    ) -> Result<Table, RuleError> {
         let (retention, now_ms) = (request.group_retention, request.range.end.as_millis());
         if retention.is_zero() {
             return records.search(&request);

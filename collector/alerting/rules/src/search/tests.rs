@@ -36,7 +36,7 @@ impl Records for Store {
         Some([(OWN, if signal == Signal::Logs { self.times_ms.borrow().len() as u64 } else { 0 })].into())
     }
 
-    fn search(&self, request: &SearchRequest) -> Result<Table, String> {
+    fn search(&self, request: &SearchRequest) -> Result<Table, RuleError> {
         if let Arrivals::All = request.arrivals {
             self.searches.set(self.searches.get() + 1);
             self.clock.set(self.clock.get() + self.takes.get());
@@ -58,7 +58,7 @@ impl Records for Store {
         }
         let (count, least) = (counted.count(), self.least.get());
         let counted = || Ok(if count < least { Table::default() } else { table(&format!("count\n{count}")) });
-        self.result.borrow().clone().unwrap_or_else(counted)
+        self.result.borrow().clone().unwrap_or_else(counted).map_err(RuleError::Store)
     }
 
     fn slide(
@@ -67,9 +67,9 @@ impl Records for Store {
         step: Duration,
         count: u32,
         each: &mut dyn FnMut(&Table) -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RuleError> {
         if self.fails_to_slide.get() {
-            return Err("no memory".to_owned());
+            return Err(RuleError::Store("no memory".to_owned()));
         }
         for shift in (0..count).map(|number| step * number) {
             let [start, end] = [first.range.start, first.range.end].map(|time| time.saturating_add(shift));
@@ -78,7 +78,7 @@ impl Records for Store {
         Ok(())
     }
 
-    fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<Vec<Series>, String> {
+    fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<Vec<Series>, RuleError> {
         panic!("these rules are searches")
     }
 }

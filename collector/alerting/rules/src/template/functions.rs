@@ -1,12 +1,13 @@
 //! The functions that Prometheus adds to templates. `tmpl` runs a template, so the engine provides it.
 
 use super::{Expander, humanize, labels_value, notification};
+use crate::error::RuleError;
 use crate::limits::{EXPANSION_QUERIES_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
 use crate::querier::{number_of, points_of};
 use crate::url::url_query;
 use core::net::IpAddr;
 use go_template::limits::DEPTH_MAX;
-use go_template::{Struct, TextBuffer, Value, wrong_count};
+use go_template::{RunError, Struct, TextBuffer, Value, wrong_count};
 use model::limits::{REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX, REGEX_STEPS_MAX};
 use model::{InterruptibleRegex, LabelSet};
 use promql::Query;
@@ -29,11 +30,14 @@ pub(super) const NAMES: &[&str] = &[
     "join", "stripMarkup", "toJson", "trimSpace",
 ];
 
-pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>) -> Result<Value, String> {
+pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>) -> Result<Value, RunError> {
     let text = match (name, arguments) {
         ("query", [text]) => return query(text.as_text()?, expander),
         ("first", [list]) => {
-            return samples(list)?.first().cloned().ok_or("first() called on vector with no elements".to_owned());
+            return samples(list)?
+                .first()
+                .cloned()
+                .ok_or_else(|| RunError::Invalid("first() called on vector with no elements".to_owned()));
         }
         ("sortByLabel", [label, list]) => {
             let (label, mut sorted) = (label.as_text()?, samples(list)?.to_vec());
@@ -52,7 +56,8 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         ("parseDuration", [text]) => {
             let text = text.as_text()?;
             let (sign, size) = text.strip_prefix('-').map_or((1.0, text), |size| (-1.0, size));
-            let millis = promql::notation::duration_ms(size).ok_or(format!("not a valid duration string: {text:?}"))?;
+            let millis = promql::notation::duration_ms(size)
+                .ok_or_else(|| RunError::Invalid(format!("not a valid duration string: {text:?}")))?;
             return Ok(Value::Float(sign * millis as f64 / 1e3));
         }
         ("label", [label, of]) => return sample_label(of, label.as_text()?).map(Value::Text),
@@ -98,19 +103,19 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
     Ok(Value::Text(text.into()))
 }
 
-fn number(value: &Value) -> Result<f64, String> {
+fn number(value: &Value) -> Result<f64, RunError> {
     match value {
         Value::Float(number) => Ok(*number),
         Value::Int(number) => Ok(*number as f64),
         Value::Duration(nanos) => Ok(*nanos as f64 / 1e9),
-        Value::Text(text) => {
-            text.parse().map_err(|_| format!("strconv.ParseFloat: parsing {text:.80?}: invalid syntax"))
-        }
-        _ => Err(format!("can't convert {} to float", value.type_name())),
+        Value::Text(text) => text
+            .parse()
+            .map_err(|_| RunError::Invalid(format!("strconv.ParseFloat: parsing {text:.80?}: invalid syntax"))),
+        _ => Err(RunError::Invalid(format!("can't convert {} to float", value.type_name()))),
     }
 }
 
-fn samples(value: &Value) -> Result<&[Value], String> {
+fn samples(value: &Value) -> Result<&[Value], RunError> {
     if let Value::List(samples) = value { Ok(samples) } else { Err(value.wrong_type("template.queryResult")) }
 }
 
@@ -119,29 +124,30 @@ fn sample(labels: &LabelSet, value: f64) -> Value {
     Value::Struct(Arc::new(Struct { type_name: SAMPLE_TYPE, fields }))
 }
 
-fn sample_field(sample: &Value, name: &str) -> Result<Value, String> {
+fn sample_field(sample: &Value, name: &str) -> Result<Value, RunError> {
     sample.field(name).filter(|_| sample.type_name() == SAMPLE_TYPE).ok_or_else(|| sample.wrong_type(SAMPLE_TYPE))
 }
 
-fn sample_label(sample: &Value, name: &str) -> Result<Arc<str>, String> {
+fn sample_label(sample: &Value, name: &str) -> Result<Arc<str>, RunError> {
     let label = sample_field(sample, "Labels")?.field(name);
     Ok(if let Some(Value::Text(text)) = label { text } else { Arc::default() })
 }
 
-fn query(text: &str, expander: &mut Expander<'_>) -> Result<Value, String> {
+fn query(text: &str, expander: &mut Expander<'_>) -> Result<Value, RunError> {
     expander.queries += 1;
     if expander.queries > EXPANSION_QUERIES_MAX {
-        return Err(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries"));
+        return Err(RunError::Limit(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries")));
     }
     expander.check_deadline()?;
     let result = Query::parse(text).and_then(|query| expander.querier.ask(&query, expander.time_ms));
-    let points = points_of(result.map_err(|error| error.to_string())?)?;
+    let points = result.map_err(RuleError::from).and_then(points_of);
+    let points = points.map_err(|error| RunError::Runtime(error.to_string()))?;
     Ok(Value::List(points.iter().map(|point| sample(&point.labels, number_of(point))).collect()))
 }
 
-fn args(values: &[Value]) -> Result<Value, String> {
+fn args(values: &[Value]) -> Result<Value, RunError> {
     if values.iter().any(|value| value.nesting() >= DEPTH_MAX) {
-        return Err(format!("args are nested more than {DEPTH_MAX} deep"));
+        return Err(RunError::Limit(format!("args are nested more than {DEPTH_MAX} deep")));
     }
     let mut entries: Vec<(Arc<str>, Value)> =
         values.iter().enumerate().map(|(place, value)| (format!("arg{place}").into(), value.clone())).collect();
@@ -150,14 +156,15 @@ fn args(values: &[Value]) -> Result<Value, String> {
 }
 
 /// Refuses a pattern whose search in this text could not be ended in time.
-fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Result<&'e InterruptibleRegex, String> {
+fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Result<&'e InterruptibleRegex, RunError> {
     let pattern = pattern.as_text()?;
     if !expander.regexes.contains_key(pattern) {
         expander.check_deadline()?;
         let compile = || RegexBuilder::new(pattern).size_limit(REGEX_PROGRAM_BYTES_MAX).build().ok();
         let compiled = (model::regex_cost(pattern) <= REGEX_COST_MAX).then(compile).flatten();
-        let compiled =
-            compiled.ok_or_else(|| format!("{pattern:?} is not a valid regular expression, or is too large"))?;
+        let compiled = compiled.ok_or_else(|| {
+            RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"))
+        })?;
         if expander.regexes.len() == REGEXES_MAX {
             expander.regexes.clear();
         }
@@ -166,10 +173,10 @@ fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Res
     let regex = &expander.regexes[pattern];
     let steps = regex.steps_with_groups(text);
     if steps > REGEX_STEPS_MAX {
-        return Err(format!(
+        return Err(RunError::Limit(format!(
             "the regular expression is too large for an input of {} bytes; use fewer repetitions",
             text.len()
-        ));
+        )));
     }
     if steps > CHEAP_SEARCH_STEPS {
         expander.check_deadline()?;
@@ -183,7 +190,7 @@ fn replaced(
     text: &str,
     replacement: &str,
     expander: &Expander<'_>,
-) -> Result<String, String> {
+) -> Result<String, RunError> {
     let (mut out, mut behind, references) = (TextBuffer::new(TEXT_BYTES_MAX), 0, replacement.matches('$').count());
     for (count, found) in (1usize..).zip(regex.plain().captures_iter(text)) {
         // The search for each match may read all of the remaining text.

@@ -1,7 +1,7 @@
 //! Numbers for people to read, digit for digit as Prometheus writes them.
 
 use crate::limits::TEXT_BYTES_MAX;
-use go_template::Value;
+use go_template::{RunError, Value};
 
 /// Four significant digits.
 pub(super) fn figures(number: f64) -> String {
@@ -49,7 +49,7 @@ pub(super) fn duration(seconds: f64) -> String {
     format!("{}{}", if seconds < 0.0 { "-" } else { "" }, parts.collect::<Vec<_>>().join(" "))
 }
 
-pub(super) fn timestamp(seconds: f64) -> Result<String, String> {
+pub(super) fn timestamp(seconds: f64) -> Result<String, RunError> {
     if seconds.is_finite() {
         go_template::print(&[time_of_seconds(seconds)?], TEXT_BYTES_MAX)
     } else {
@@ -58,12 +58,16 @@ pub(super) fn timestamp(seconds: f64) -> Result<String, String> {
 }
 
 #[allow(clippy::cast_possible_truncation)]
-pub(super) fn nanos(seconds: f64) -> Result<i64, String> {
+pub(super) fn nanos(seconds: f64) -> Result<i64, RunError> {
     let nanos = seconds * 1e9;
-    if nanos.abs() < i64::MAX as f64 { Ok(nanos as i64) } else { Err(format!("{seconds:e} seconds overflow int64")) }
+    if nanos.abs() < i64::MAX as f64 {
+        Ok(nanos as i64)
+    } else {
+        Err(RunError::Invalid(format!("{seconds:e} seconds overflow int64")))
+    }
 }
 
 /// Prometheus keeps the milliseconds of a time.
-pub(super) fn time_of_seconds(seconds: f64) -> Result<Value, String> {
+pub(super) fn time_of_seconds(seconds: f64) -> Result<Value, RunError> {
     Ok(Value::Time(nanos(seconds)? / 1_000_000 * 1_000_000))
 }

@@ -3,7 +3,7 @@
 //! Always true: in a JSON body, whatever an action prints between quotes is escaped, and a label that is printed elsewhere is
 //! quoted. So no label can add to the structure, unless the template passes it through `printf` or `tmpl` outside of quotes.
 
-use super::{Expander, External, Template, labels_value};
+use super::{Expander, External, Template, TemplateError, labels_value};
 use crate::alert::{Alert, AlertState};
 use crate::limits::REASON_CHARS_MAX;
 use crate::querier::Querier;
@@ -47,13 +47,15 @@ impl Notification<'_> {
     ///
     /// # Errors
     /// Why the template failed.
-    pub fn expand(&self, template: &Template) -> Result<String, String> {
+    pub fn expand(&self, template: &Template) -> Result<String, TemplateError> {
         let Some(program) = &template.program else { return Ok(template.text.to_string()) };
         let external = External { labels: LabelSet::default(), url: self.external_url.to_owned() };
         let now_ms = self.alerts.iter().map(Alert::sent_ms).max().unwrap_or(0);
         let mut expander = Expander::new(&NoStore, &external, now_ms);
         expander.is_json = self.is_json;
-        expander.run(program, &self.data()).map_err(|reason| reason.chars().take(REASON_CHARS_MAX).collect())
+        expander
+            .run(program, &self.data())
+            .map_err(|error| TemplateError(error.to_string().chars().take(REASON_CHARS_MAX).collect()))
     }
 
     fn data(&self) -> Value {

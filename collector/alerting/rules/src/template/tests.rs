@@ -1,4 +1,5 @@
 use super::*;
+use crate::RuleError;
 use crate::unit_test::store::TestStore;
 use promql::{PromqlError, Query, QueryOutput};
 use std::cell::Cell;
@@ -22,8 +23,12 @@ impl Querier for NoSeries {
         self.now.get()
     }
 
-    fn check_limits(&self) -> Result<(), String> {
-        if self.timeout.is_some_and(|timeout| self.now.get() > timeout) { Err("timed out".to_owned()) } else { Ok(()) }
+    fn check_limits(&self) -> Result<(), RuleError> {
+        if self.timeout.is_some_and(|timeout| self.now.get() > timeout) {
+            Err(RuleError::Limit("timed out".to_owned()))
+        } else {
+            Ok(())
+        }
     }
 }
 

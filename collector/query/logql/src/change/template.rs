@@ -11,7 +11,7 @@ mod times;
 use crate::entry::Entry;
 use crate::limits::{ERROR_DETAILS_CHARS_MAX, LABEL_BYTES};
 use crate::parse::Re2;
-use go_template::{Dialect, Program, Runtime, Settings, Value};
+use go_template::{Dialect, Program, RunError, Runtime, Settings, Value};
 use model::Spend;
 use regexes::Regexes;
 use std::borrow::Cow;
@@ -34,7 +34,7 @@ pub(crate) const LOKI: Dialect = Dialect {
 };
 
 /// The result of a group of functions; `None` if it has none of that name with so many arguments.
-type Called = Result<Option<Value>, String>;
+type Called = Result<Option<Value>, RunError>;
 
 /// The source of a new line or label.
 #[derive(Debug, Clone)]
@@ -89,7 +89,8 @@ impl Template {
         };
         match result {
             Ok(text) => Ok(entry.take_room(text.len()).then_some(text)),
-            Err(reason) => {
+            Err(error) => {
+                let reason = error.to_string();
                 entry.fail("TemplateFormatErr", format!("{reason:.ERROR_DETAILS_CHARS_MAX$}"));
                 Ok(None)
             }
@@ -108,7 +109,7 @@ fn labels<E>(program: &Program, entry: &Entry<'_>, spend: Spend<'_, E>) -> Resul
 }
 
 impl<E> Runtime for LineRuntime<'_, E> {
-    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, RunError> {
         let (regexes, bytes_max) = (self.regexes, self.text_bytes_max);
         let value = match (name, arguments) {
             ("__line__", []) => Some(Value::text(self.line)),
@@ -125,16 +126,16 @@ impl<E> Runtime for LineRuntime<'_, E> {
         value.ok_or_else(|| go_template::wrong_count(name, arguments))
     }
 
-    fn spend(&mut self, work: usize) -> Result<(), String> {
+    fn spend(&mut self, work: usize) -> Result<(), RunError> {
         (self.spend)(work).map_err(|stop| {
             self.stop.get_or_insert(stop);
-            "the query was stopped".to_owned()
+            RunError::Runtime("the query was stopped".to_owned())
         })
     }
 }
 
 /// Labels are always texts, so functions take numbers and booleans as texts too. Go would refuse `eq .status 500`.
-fn text_of(value: &Value) -> Result<Cow<'_, str>, String> {
+fn text_of(value: &Value) -> Result<Cow<'_, str>, RunError> {
     match value {
         Value::Nil => Ok("".into()),
         Value::Bool(truth) => Ok(truth.to_string().into()),

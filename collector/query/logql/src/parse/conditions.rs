@@ -29,7 +29,7 @@ impl Parser<'_> {
             (true, ".*") => Ok((Test::OneOf(Vec::new()), !is_negated)),
             (true, _) => match alternatives(text) {
                 Some(values) => Ok((Test::OneOf(values), is_negated)),
-                None => Ok((Test::Regex(parser.regex(format!("^(?s:{})$", (parser.re2)(text)?))?), is_negated)),
+                None => Ok((Test::Regex(parser.regex(format!("^(?s:{})$", parser.translate_re2(text)?))?), is_negated)),
             },
         })
     }
@@ -56,7 +56,7 @@ impl Parser<'_> {
             let expression = match operator {
                 "|>" | "!>" => Pattern::new(text).expression()?,
                 _ if text.is_empty() => return Ok(Condition::And(Vec::new())),
-                "|~" | "!~" => (parser.re2)(text)?,
+                "|~" | "!~" => parser.translate_re2(text)?,
                 // A regular expression compares exactly, without folding or word boundaries, and still uses the index.
                 _ => {
                     let expression = regex::escape(text);

@@ -101,7 +101,7 @@ impl Parser<'_> {
 
     fn regexp(&mut self) -> Result<Action, LogqlError> {
         self.string(|parser, text| {
-            let regex = parser.regex((parser.re2)(text)?)?;
+            let regex = parser.regex(parser.translate_re2(text)?)?;
             if regex.plain().capture_names().flatten().next().is_none() {
                 return Err("regexp needs a named group, such as (?P<status>\\d+)".to_owned());
             }

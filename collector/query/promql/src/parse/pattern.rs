@@ -6,7 +6,7 @@
 
 use crate::limits::{GROUPS_MAX, PATTERN_BYTES_MAX, PATTERN_BYTES_PER_BYTE, PATTERN_BYTES_USUAL, PATTERNS_BYTES_MAX};
 use model::limits::REGEX_COST_MAX;
-use model::{QueryWatch, SeriesError, regex_cost};
+use model::{QueryWatch, RegexSyntaxError, SeriesError, regex_cost};
 use regex::{Regex, RegexBuilder};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -123,20 +123,21 @@ pub(crate) fn literal(pattern: &str) -> Option<&str> {
     is_plain.then_some(pattern)
 }
 
-/// Rewrites an expression of RE2 for the crate `regex`, without anchoring it. The error is a message for the user.
-pub fn from_re2(pattern: &str) -> Result<String, String> {
+/// Rewrites an expression of RE2 for the crate `regex`, without anchoring it.
+pub fn from_re2(pattern: &str) -> Result<String, RegexSyntaxError> {
     unanchored(pattern, Groups::Capture)
 }
 
-fn unanchored(pattern: &str, groups: Groups) -> Result<String, String> {
+fn unanchored(pattern: &str, groups: Groups) -> Result<String, RegexSyntaxError> {
     let mut writer = Writer { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len() + 8), groups };
     let written = writer.rewrite();
-    written.map_err(|problem| format!("{problem} in regular expression `{}`", shortened(pattern)))?;
+    written.map_err(|problem| RegexSyntaxError { problem, pattern: shortened(pattern).into_owned() })?;
     Ok(writer.out)
 }
 
 fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
-    let rewritten = format!("^(?s:{})$", unanchored(pattern, groups)?);
+    let inner = unanchored(pattern, groups).map_err(|error| error.to_string())?;
+    let rewritten = format!("^(?s:{inner})$");
     if regex_cost(&rewritten) > REGEX_COST_MAX {
         return Err(format!("regular expression `{}` has too many large character classes", shortened(pattern)));
     }

@@ -18,7 +18,7 @@ use grafana_apis::with_series;
 use model::{QueryWatch, SeriesOfEnvironment, TimeRange};
 use parking_lot::Mutex;
 use promql::{Engine, PromqlError, Query, Settings};
-use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleFile, RuleOutcome};
+use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleError, RuleFile, RuleOutcome};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -210,8 +210,8 @@ impl Querier for Stored<'_> {
         self.state.clock.monotonic()
     }
 
-    fn check_limits(&self) -> Result<(), String> {
-        (self.records.guard)().for_series().worked(0).map_err(|error| error.to_string())
+    fn check_limits(&self) -> Result<(), RuleError> {
+        (self.records.guard)().for_series().worked(0).map_err(RuleError::from)
     }
 
     fn records(&self) -> Option<&dyn Records> {
@@ -220,7 +220,7 @@ impl Querier for Stored<'_> {
 }
 
 impl Archive for Stored<'_> {
-    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String> {
-        self.lend(work)?
+    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), RuleError>) -> Result<(), RuleError> {
+        self.lend(work).map_err(RuleError::Store)?
     }
 }

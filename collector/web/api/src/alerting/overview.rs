@@ -6,7 +6,7 @@ use crate::alerting::silences::shown;
 use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
 use alerts::{
     AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleRegistry, SAVED_RULES_FILE, SavedRule, Silence,
-    StoredRecords, millis, signal_named,
+    StoredRecords, signal_named,
 };
 use api_core::access::Access;
 use api_core::limits::SINCE_DEFAULT;
@@ -17,7 +17,7 @@ use api_core::state::{QueryState, Routes};
 use api_types::alerting::{Alerting, AlertingCounts, RuleOrigin, SearchCurve, SearchCurves, ShownAlert, ShownRule};
 use axum::extract::FromRef;
 use axum::extract::State;
-use basics::{ErrorClass, TenantName};
+use basics::{ErrorClass, TenantName, millis};
 use model::{Environment, LabelSet, TimeRange};
 use rules::{Alert, AlertState, GroupView, RuleKind, RuleQuery, RuleView, Search, Template};
 use schemars::JsonSchema;
@@ -322,7 +322,7 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let present = ctx.state.about(signal).present(None)?;
     ctx.hold_regexes_of(&params.q, present)?;
     let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));
-    let search = search.map_err(|reason| ApiError::parameter("q", reason))?;
+    let search = search.map_err(|error| ApiError::parameter("q", error.to_string()))?;
     let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
     let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
     let (logs, spans) = (&*ctx.state.logs.store, &*ctx.state.spans.store);
@@ -336,7 +336,7 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
             .is_none_or(|all| of.iter().all(|(name, value)| all.get(&**name).is_none_or(|it| **it == **value)))
     };
     let curves = search.curves(start_ms..end_ms, &records, &is_wanted, SEARCH_CURVES_MAX);
-    let curves = curves.map_err(|reason| ApiError::new(ErrorClass::Overloaded, reason))?;
+    let curves = curves.map_err(|error| ApiError::new(ErrorClass::Overloaded, error.to_string()))?;
     let lines = curves
         .lines
         .iter()

@@ -2,7 +2,7 @@
 
 use super::{Called, text_of};
 use crate::change::Conversion;
-use go_template::Value;
+use go_template::{RunError, Value};
 
 pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
     let integers = |join: fn(i64, i64) -> i64| arguments.iter().map(integer).reduce(join).map(Value::Int);
@@ -13,7 +13,9 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
         ("add", _) => integers(i64::wrapping_add),
         ("sub", [_, _]) => integers(i64::wrapping_sub),
         ("mul", _) => integers(i64::wrapping_mul),
-        ("div" | "mod", [_, divisor]) if integer(divisor) == 0 => return Err("division by zero".to_owned()),
+        ("div" | "mod", [_, divisor]) if integer(divisor) == 0 => {
+            return Err(RunError::Invalid("division by zero".to_owned()));
+        }
         ("div", [_, _]) => integers(i64::wrapping_div),
         ("mod", [_, _]) => integers(i64::wrapping_rem),
         ("max", _) => integers(i64::max),
@@ -22,7 +24,7 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
         ("subf", _) => floats(|left, right| decimal(left - right, left.abs().max(right.abs()))),
         ("mulf", _) => floats(|left, right| decimal(left * right, left * right)),
         ("divf", [_, divisors @ ..]) if divisors.iter().any(|divisor| float(divisor) == 0.0) => {
-            return Err("division by zero".to_owned());
+            return Err(RunError::Invalid("division by zero".to_owned()));
         }
         ("divf", _) => floats(|left, right| left / right),
         ("maxf", _) => floats(f64::max),
@@ -38,7 +40,9 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> Called {
         ("bytes" | "duration" | "duration_seconds", [value]) => {
             let (text, conversion) =
                 (text_of(value)?, if name == "bytes" { Conversion::Bytes } else { Conversion::Seconds });
-            Some(Value::Float(conversion.read(&text).ok_or_else(|| format!("cannot convert {text:?}"))?))
+            Some(Value::Float(
+                conversion.read(&text).ok_or_else(|| RunError::Invalid(format!("cannot convert {text:?}")))?,
+            ))
         }
         _ => None,
     })

@@ -3,7 +3,7 @@
 use super::{Called, text_of};
 use crate::limits::{REGEX_CACHE_BYTES, TEMPLATE_REGEX_BYTES_MAX, TEMPLATE_REGEXES_MAX};
 use crate::parse::Re2;
-use go_template::{TextBuffer, Value};
+use go_template::{RunError, TextBuffer, Value};
 use model::InterruptibleRegex;
 use model::limits::{REGEX_BYTES_MAX, REGEX_COST_MAX, REGEX_STEPS_MAX};
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ pub(crate) struct Regexes {
     compiled: Mutex<BTreeMap<String, Arc<InterruptibleRegex>>>,
 }
 
-type Spend<'a> = dyn FnMut(usize) -> Result<(), String> + 'a;
+type Spend<'a> = dyn FnMut(usize) -> Result<(), RunError> + 'a;
 
 impl Regexes {
     pub(super) fn new(re2: Re2) -> Regexes {
@@ -40,7 +40,10 @@ impl Regexes {
         // The search for each match may read all of the remaining text.
         let steps = regex.steps_with_groups(&text);
         if steps > REGEX_STEPS_MAX {
-            return Err(format!("the regular expression is too large for a text of {} bytes", text.len()));
+            return Err(RunError::Limit(format!(
+                "the regular expression is too large for a text of {} bytes",
+                text.len()
+            )));
         }
         spend(steps / STEPS_PER_WORK)?;
         let (mut out, mut behind, mut count) = (TextBuffer::new(bytes_max), 0, 0);
@@ -64,13 +67,15 @@ impl Regexes {
         out.append(&text[behind..]).map(|()| Some(Value::Text(out.text.into())))
     }
 
-    fn compiled(&self, pattern: &str, spend: &mut Spend<'_>) -> Result<Arc<InterruptibleRegex>, String> {
+    fn compiled(&self, pattern: &str, spend: &mut Spend<'_>) -> Result<Arc<InterruptibleRegex>, RunError> {
         if let Some(known) = self.compiled.lock().get(pattern) {
             return Ok(known.clone());
         }
-        let invalid = || format!("{pattern:?} is not a valid regular expression, or is too large");
-        let expression =
-            Some(pattern).filter(|_| pattern.len() <= REGEX_BYTES_MAX).map(self.re2).ok_or_else(invalid)??;
+        let invalid = || RunError::Invalid(format!("{pattern:?} is not a valid regular expression, or is too large"));
+        if pattern.len() > REGEX_BYTES_MAX {
+            return Err(invalid());
+        }
+        let expression = (self.re2)(pattern).map_err(|error| RunError::Invalid(error.to_string()))?;
         spend(TEMPLATE_REGEX_BYTES_MAX)?;
         let mut builder = RegexBuilder::new(&expression);
         builder.size_limit(TEMPLATE_REGEX_BYTES_MAX).dfa_size_limit(REGEX_CACHE_BYTES);

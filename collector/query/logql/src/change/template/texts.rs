@@ -4,7 +4,7 @@ use super::numbers::integer;
 use super::{Called, text_of};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
-use go_template::{TextBuffer, Value};
+use go_template::{RunError, TextBuffer, Value};
 use std::sync::Arc;
 
 pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
@@ -25,7 +25,7 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
     let texts: Vec<&str> = texts.iter().map(|text| &**text).collect();
     let number = |place: usize| isize::try_from(integer(&arguments[place])).unwrap_or(isize::MAX);
     let repeated = |text: &str, count: isize| {
-        let count = usize::try_from(count).map_err(|_| "the count is negative")?;
+        let count = usize::try_from(count).map_err(|_| RunError::Invalid("the count is negative".to_owned()))?;
         TextBuffer::new(bytes_max).check_space(text.len().saturating_mul(count)).map(|()| text.repeat(count))
     };
     let replaced = |text: &str, old: &str, new: &str, count: usize| {
@@ -79,7 +79,9 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
         }
         ("b64enc", [text]) => STANDARD.encode(text),
         ("b64dec", [text]) => {
-            let bytes = STANDARD_NO_PAD.decode(text.trim_end_matches('=')).map_err(|_| "illegal base64 data")?;
+            let bytes = STANDARD_NO_PAD
+                .decode(text.trim_end_matches('='))
+                .map_err(|_| RunError::Invalid("illegal base64 data".to_owned()))?;
             String::from_utf8_lossy(&bytes).into()
         }
         ("urlencode", [text]) => go_template::url_query(text, bytes_max)?,

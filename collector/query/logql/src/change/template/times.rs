@@ -2,14 +2,14 @@
 
 use super::{Called, text_of};
 use basics::Timestamp;
-use go_template::Value;
+use go_template::{RunError, Value};
 use model::Zone;
 
 const SECOND: i64 = 1_000_000_000;
 
 pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called {
     let in_units =
-        |time: &Value, unit: i64| Ok::<_, String>(Value::text(&nanos_of(time)?.div_euclid(unit).to_string()));
+        |time: &Value, unit: i64| Ok::<_, RunError>(Value::text(&nanos_of(time)?.div_euclid(unit).to_string()));
     Ok(Some(match (name, arguments) {
         ("date", [layout, time]) => {
             Value::text(&go_template::format_time(nanos_of(time)?, layout.as_text()?, bytes_max)?)
@@ -18,7 +18,7 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
         ("toDateInZone", [layout, zone, text]) => {
             let name = zone.as_text()?;
             let zone = if matches!(name, "" | "Local") { Some(Zone::Utc) } else { Zone::parse(name) };
-            parsed(layout, zone.ok_or_else(|| format!("unknown time zone {name:?}"))?, text)?
+            parsed(layout, zone.ok_or_else(|| RunError::Invalid(format!("unknown time zone {name:?}")))?, text)?
         }
         ("unixEpoch", [time]) => in_units(time, SECOND)?,
         ("unixEpochMillis", [time]) => in_units(time, 1_000_000)?,
@@ -29,14 +29,14 @@ pub(super) fn call(name: &str, arguments: &[Value], bytes_max: usize) -> Called 
             let units = [(5, 86_400 * SECOND), (10, SECOND), (13, 1_000_000), (16, 1_000), (19, 1)];
             let unit = units.into_iter().find(|(digits, _)| *digits == text.len());
             let nanos = unit.and_then(|(_, unit)| text.parse::<i64>().ok()?.checked_mul(unit));
-            Value::Time(nanos.ok_or_else(|| format!("cannot read {text:?} as a Unix time"))?)
+            Value::Time(nanos.ok_or_else(|| RunError::Invalid(format!("cannot read {text:?} as a Unix time")))?)
         }
         _ => return Ok(None),
     }))
 }
 
 /// An integer is seconds since 1970.
-fn nanos_of(time: &Value) -> Result<i64, String> {
+fn nanos_of(time: &Value) -> Result<i64, RunError> {
     match time {
         Value::Time(nanos) => Ok(*nanos),
         Value::Int(seconds) => Ok(seconds.saturating_mul(SECOND)),
@@ -44,8 +44,9 @@ fn nanos_of(time: &Value) -> Result<i64, String> {
     }
 }
 
-fn parsed(layout: &Value, zone: Zone, text: &Value) -> Result<Value, String> {
+fn parsed(layout: &Value, zone: Zone, text: &Value) -> Result<Value, RunError> {
     let (layout, text) = (layout.as_text()?, text_of(text)?);
-    let time = go_template::parse_time(layout, &text).ok_or_else(|| format!("cannot read {text:?} as {layout:?}"))?;
+    let time = go_template::parse_time(layout, &text)
+        .ok_or_else(|| RunError::Invalid(format!("cannot read {text:?} as {layout:?}")))?;
     Ok(Value::Time(time.offset_seconds.map_or(zone, Zone::Fixed).moment_of(Timestamp(time.shown_nanos)).0))
 }
