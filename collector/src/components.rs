@@ -25,6 +25,7 @@ use pipeline::{
 use receivers::Receiver;
 use record_store::{PartSettings, RebuildReport, RecordStore, StoreCheck};
 use scheduler::QuerySettings;
+use service::tenant_file::ReadError;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -195,7 +196,7 @@ pub fn sql_views(
 }
 
 /// Verifies the files of silences, saved rules and incidents. Gives the name of each, and its number of entries or its damage.
-pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, String>); 3] {
+pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, ReadError>); 3] {
     RuleRegistry::check(disk, data_dir)
 }
 

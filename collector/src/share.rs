@@ -14,7 +14,7 @@ use clickhouse_store::{ClickHouseError, Documents};
 use parking_lot::Mutex;
 use replication::shared::SharedError;
 use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
-use service::{ProcessContext, Shutdown};
+use service::{ApiError, BoxError, ProcessContext, Shutdown};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
@@ -29,10 +29,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time for a change, with the attempts that other collectors' changes cost.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
-const AWAY: (ErrorClass, &str) =
-    (ErrorClass::Unavailable, "the shared storage is not responding, so the change may not have been saved; try again");
-const MALFORMED: (ErrorClass, &str) =
-    (ErrorClass::Corrupt, "cannot read the shared entries; check that all collectors run the same version");
+const AWAY: &str = "the shared storage is not responding, so the change may not have been saved; try again";
+const MALFORMED: &str = "cannot read the shared entries; check that all collectors run the same version";
 
 /// Where the documents are.
 #[derive(Clone)]
@@ -169,12 +167,12 @@ impl LeaseDocument for InClickHouse {
         (self.0.number(), self.0.content())
     }
 
-    async fn refresh(&mut self) -> Result<(), String> {
-        self.0.refresh().await.map_err(|error| error_chain(&error))
+    async fn refresh(&mut self) -> Result<(), BoxError> {
+        self.0.refresh().await.map_err(BoxError::from)
     }
 
-    async fn try_write(&mut self, content: Bytes) -> Result<bool, String> {
-        self.0.try_write(content).await.map_err(|error| error_chain(&error))
+    async fn try_write(&mut self, content: Bytes) -> Result<bool, BoxError> {
+        self.0.try_write(content).await.map_err(BoxError::from)
     }
 }
 
@@ -277,21 +275,18 @@ impl SharedFile {
 }
 
 impl SharedEntries for SharedFile {
-    fn change(
-        &self,
-        local: &dyn TenantEntries,
-        alter: &mut AlterEntries<'_>,
-    ) -> Result<(), (ErrorClass, &'static str)> {
+    fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>) -> Result<(), ApiError> {
         if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_away()) {
-            return Err(AWAY);
+            return Err(ApiError::new(ErrorClass::Unavailable, AWAY));
         }
-        let outcome = self.update(local, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await }).ok_or(AWAY)?;
+        let outcome = self.update(local, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await });
+        let outcome = outcome.ok_or_else(|| ApiError::new(ErrorClass::Unavailable, AWAY))?;
         outcome.map_err(|error| {
             tracing::warn!(document = local.name(), error = error_chain(&error), "a change could not be saved");
             if matches!(error, ShareError::Bucket(SharedError::Bucket(_)) | ShareError::ClickHouse(_)) {
-                AWAY
+                ApiError::new(ErrorClass::Unavailable, AWAY)
             } else {
-                MALFORMED
+                ApiError::new(ErrorClass::Corrupt, MALFORMED)
             }
         })
     }

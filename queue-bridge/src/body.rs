@@ -9,8 +9,8 @@ use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::Bytes;
 use http::header;
 use http_body::Body as HttpBody;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
 use service::{BodyLimits, CollectError, collect, paid};
 use std::fmt::Display;
 
@@ -79,4 +79,9 @@ pub(crate) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]
 pub(crate) fn misunderstood(error: serde_json::Error) -> ApiError {
     ApiError::invalid(format!("invalid request body: {error}"))
+}
+
+/// Reads a setting that `null` removes, as opposed to an omitted one.
+pub(crate) fn named<'de, T: Deserialize<'de>, D: Deserializer<'de>>(value: D) -> Result<Option<Option<T>>, D::Error> {
+    Option::deserialize(value).map(Some)
 }

@@ -29,7 +29,7 @@ pub use contain::{contain_panic, is_panic_contained};
 pub use disk::{Disk, DiskEntry, DiskFile, OpenMode};
 pub use error_class::{ClientError, ErrorClass, error_chain, ignore_error};
 pub use os_disk::OsDisk;
-pub use size::{ByteSize, GIB, KIB, MIB};
+pub use size::{ByteSize, ByteSizeError, GIB, KIB, MIB};
 pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ancestors};
 pub use tenant::{TenantId, TenantName, TenantNameError};
 pub use text_hash::{TextHash, TextHasher};

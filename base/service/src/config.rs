@@ -32,7 +32,7 @@ use crate::limits::CONFIG_BYTES_MAX;
 pub use check::Check;
 pub use defaults::default_yaml;
 pub use errors::{Location, ValidationError, ValidationErrors};
-pub use types::{ConfigDuration, ConfigSize, ListenAddress, MemorySize};
+pub use types::{ConfigDuration, ConfigSize, ListenAddress, MemorySize, ValueError};
 
 use check::Walker;
 

@@ -36,8 +36,24 @@ pub type AlterEntries<'a> = dyn FnMut(&[u8]) -> Option<Vec<u8>> + 'a;
 /// Where several collectors keep one kind of [`TenantEntries`].
 pub trait SharedEntries: Send + Sync {
     /// Saves what `alter` makes of the newest bytes, and lets `local` follow. Blocks. The error is for the caller of the API.
-    fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>)
-    -> Result<(), (ErrorClass, &'static str)>;
+    fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>) -> Result<(), ApiError>;
+}
+
+/// Why a file cannot be read. The message leaves the path out, since callers of the API see it.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum ReadError {
+    /// The disk failed during this action.
+    #[error("cannot {0} it: {1}")]
+    Disk(&'static str, Arc<std::io::Error>),
+    /// The file is damaged in this way.
+    #[error("{0}")]
+    Damaged(String),
+    /// This build does not know the version of its format.
+    #[error("unsupported format {0}")]
+    OtherVersion(u32),
+    /// The checksum is right, but an entry cannot be parsed.
+    #[error("an entry is malformed")]
+    MalformedEntry,
 }
 
 /// What a file holds.
@@ -71,7 +87,7 @@ pub type Entries<T> = BTreeMap<TenantName, Arc<Vec<T>>>;
 pub struct TenantFile<T> {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    entries: Mutex<Result<Arc<Entries<T>>, String>>,
+    entries: Mutex<Result<Arc<Entries<T>>, ReadError>>,
     /// Held during a write to serialize changes. Reads never wait for it.
     writing: Mutex<()>,
     shared: OnceLock<Arc<dyn SharedEntries>>,
@@ -83,7 +99,7 @@ impl<T: Entry> TenantFile<T> {
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> TenantFile<T> {
         let (path, entries) = (dir.join(T::FILE), read::<T>(&*disk, dir).map(Arc::new));
         if let Err(error) = &entries {
-            tracing::error!(file = %path.display(), error, "cannot read a file; its entries are ignored");
+            tracing::error!(file = %path.display(), %error, "cannot read a file; its entries are ignored");
         }
         let (shared, changed) = (OnceLock::new(), watch::Sender::new(()));
         TenantFile { disk, path, entries: Mutex::new(entries), writing: Mutex::new(()), shared, changed }
@@ -118,7 +134,7 @@ impl<T: Entry> TenantFile<T> {
                 let all = parse(bytes).ok_or_else(unreadable).and_then(|all| altered(all, tenant, &alter));
                 all.map(|all| render(&all)).map_err(|error| outcome = Err(error)).ok()
             });
-            return saved.map_err(|(class, message)| ApiError::new(class, message)).and(outcome);
+            return saved.and(outcome);
         }
         let all = altered((*self.all()?).clone(), tenant, &alter)?;
         T::FORMAT.write(&*self.disk, &self.path, &[&render(&all)]).map_err(|error| {
@@ -210,14 +226,14 @@ fn altered<T: Entry>(
     Ok(all)
 }
 
-/// Reads the file in a data directory. The error leaves the path out, since callers of the API see it.
-pub fn read<T: Entry>(disk: &dyn Disk, dir: &Path) -> Result<Entries<T>, String> {
+/// Reads the file in a data directory.
+pub fn read<T: Entry>(disk: &dyn Disk, dir: &Path) -> Result<Entries<T>, ReadError> {
     let bytes = T::FORMAT.read(disk, &dir.join(T::FILE)).map_err(|error| match error {
-        StateError::Disk { action, source, .. } => format!("cannot {action} it: {source}"),
-        StateError::Damaged { reason, .. } => reason,
-        StateError::OtherVersion { version, .. } => format!("unsupported format {version}"),
+        StateError::Disk { action, source, .. } => ReadError::Disk(action, Arc::new(source)),
+        StateError::Damaged { reason, .. } => ReadError::Damaged(reason),
+        StateError::OtherVersion { version, .. } => ReadError::OtherVersion(version),
     })?;
-    bytes.map_or(Some(Entries::new()), |bytes| parse(&bytes)).ok_or_else(|| "an entry is malformed".to_owned())
+    bytes.map_or(Some(Entries::new()), |bytes| parse(&bytes)).ok_or(ReadError::MalformedEntry)
 }
 
 fn count_of<T>(all: &Entries<T>) -> u32 {

@@ -2,7 +2,7 @@
 
 use alerts::{Chat, ChatBody, ChatFormat, Route};
 use model::LabelSet;
-use rules::{Alert, Notification, Template};
+use rules::{Alert, Notification, Template, TemplateError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::ConfigDuration;
@@ -82,7 +82,7 @@ impl ChatConfig {
     }
 
     /// The body for an alert that has the labels of `match`, and a `1` for every other label that the template may name.
-    fn sample_body(&self, template: &Template) -> Result<String, String> {
+    fn sample_body(&self, template: &Template) -> Result<String, TemplateError> {
         let words = template.text().split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let names = words.chain(template.text().split('"')).filter(|word| word.starts_with(char::is_lowercase));
         let labels = names.chain(["alertname"]).map(|name| (name.into(), "1".into())).chain(self.label_pairs());

@@ -147,8 +147,12 @@ impl RulesConfig {
     /// Reports missing rule files and invalid addresses. Errors inside of a rule file do not prevent a start.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         for (index, file) in self.files.iter().enumerate().filter(|(_, file)| !rule_files::is_pattern(file)) {
-            if let Err(reason) = rule_files::open(file) {
-                check.refuse(&[&format!("{KEY}.files[{index}]")], reason, "a rule file in the Prometheus format");
+            if let Err(error) = rule_files::open(file) {
+                check.refuse(
+                    &[&format!("{KEY}.files[{index}]")],
+                    error.to_string(),
+                    "a rule file in the Prometheus format",
+                );
             }
         }
         let allowed = "http://host:port or https://host:port, without a user";

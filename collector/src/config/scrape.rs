@@ -38,9 +38,9 @@ impl ScrapeConfig {
 
     /// Reports the errors of the files. While the collector runs, a file with errors leaves the previous jobs in place.
     pub(super) fn check(&self, check: &mut Check<'_>) {
-        if let Err(errors) = scraper::load(&self.files) {
+        if let Err(error) = scraper::load(&self.files) {
             let allowed = "a Prometheus configuration; docs/reference/scraping.md lists the supported keys";
-            check.refuse(&[&format!("{KEY}.files")], errors.join("\n  "), allowed);
+            check.refuse(&[&format!("{KEY}.files")], error.to_string(), allowed);
         }
         if self.tenant.parse::<TenantName>().is_err() {
             let message = format!("{:?} is not a valid tenant name", self.tenant);

@@ -12,7 +12,7 @@ mod client;
 mod progress;
 mod settings;
 
-pub use settings::KafkaSettings;
+pub use settings::{KafkaSettings, SettingsError};
 // rdkafka turns on this crate's default features. With them in every build, the feature `kafka` changes only the queue-bridge,
 // and switching it does not recompile the collector.
 use zstd_sys as _;

@@ -22,8 +22,6 @@ const FIXED_PROPERTIES: [&str; 12] = [
     "request.required.acks",
     "transactional.id",
 ];
-#[cfg(not(feature = "client"))]
-const NO_CLIENT: &str = "this build has no Kafka client; use a release or the image, or build with `cargo build --release --features kafka`";
 
 /// The checked settings for a cluster.
 #[derive(Clone)]
@@ -37,6 +35,31 @@ pub struct KafkaSettings {
     pub replication_factor: Option<u16>,
 }
 
+/// Why the settings cannot be used. No message quotes a password.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SettingsError {
+    /// The URL has another scheme.
+    #[error("the URL does not begin with kafka://")]
+    Scheme,
+    /// The address of a broker is malformed.
+    #[error("the URL must list brokers as HOST:PORT, without a path or a query")]
+    Brokers,
+    /// SASL needs both.
+    #[error("the URL has a user without a password")]
+    NoPassword,
+    /// The operator may not change this property.
+    #[error("the property {0} is set by the queue-bridge")]
+    FixedProperty(&'static str),
+    /// librdkafka refuses the properties, for this reason.
+    #[error("{0}")]
+    Client(String),
+    /// The feature `client` is off.
+    #[error(
+        "this build has no Kafka client; use a release or the image, or build with `cargo build --release --features kafka`"
+    )]
+    NoClient,
+}
+
 impl KafkaSettings {
     /// Reads `kafka://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]…]`. A `ca_file` implies TLS, and a user implies SASL with
     /// SCRAM-SHA-512, unless `properties` say otherwise.
@@ -47,14 +70,13 @@ impl KafkaSettings {
         url: &str,
         ca_file: Option<&Path>,
         properties: &BTreeMap<String, String>,
-    ) -> Result<KafkaSettings, String> {
-        let authority =
-            url.strip_prefix("kafka://").ok_or("the URL does not begin with kafka://")?.trim_end_matches('/');
+    ) -> Result<KafkaSettings, SettingsError> {
+        let authority = url.strip_prefix("kafka://").ok_or(SettingsError::Scheme)?.trim_end_matches('/');
         let (user, hosts) = authority.rsplit_once('@').map_or((None, authority), |(user, hosts)| (Some(user), hosts));
         let brokers = hosts.split(',').map(broker).collect::<Option<Vec<_>>>();
-        let brokers = brokers.ok_or("the URL must list brokers as HOST:PORT, without a path or a query")?;
+        let brokers = brokers.ok_or(SettingsError::Brokers)?;
         if let Some(name) = FIXED_PROPERTIES.into_iter().find(|name| properties.contains_key(*name)) {
-            return Err(format!("the property {name} is set by the queue-bridge"));
+            return Err(SettingsError::FixedProperty(name));
         }
         let protocol = match (user.is_some(), ca_file.is_some()) {
             (false, false) => "plaintext",
@@ -66,7 +88,7 @@ impl KafkaSettings {
         let mut all = vec![("bootstrap.servers", servers), ("security.protocol", protocol.to_owned())];
         all.extend(ca_file.map(|path| ("ssl.ca.location", path.display().to_string())));
         if let Some(user) = user {
-            let (name, password) = user.split_once(':').ok_or("the URL has a user without a password")?;
+            let (name, password) = user.split_once(':').ok_or(SettingsError::NoPassword)?;
             let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
             all.extend([("sasl.username", decoded(name)), ("sasl.password", decoded(password))]);
             // librdkafka has two names for this property.
@@ -88,22 +110,22 @@ impl KafkaSettings {
     ///
     /// # Errors
     /// When the properties do not go together, or a file that they name cannot be read.
-    pub fn connect(self) -> Result<Arc<dyn Broker>, String> {
+    pub fn connect(self) -> Result<Arc<dyn Broker>, SettingsError> {
         #[cfg(feature = "client")]
-        return Ok(Arc::new(crate::client::Kafka::new(self)?));
+        return Ok(Arc::new(crate::client::Kafka::new(self).map_err(SettingsError::Client)?));
         #[cfg(not(feature = "client"))]
-        Err(NO_CLIENT.to_owned())
+        Err(SettingsError::NoClient)
     }
 
     /// Validates the properties, and that this build has the client.
     ///
     /// # Errors
     /// Naming the first property that librdkafka does not know or accept.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), SettingsError> {
         #[cfg(feature = "client")]
-        return crate::client::check_properties(&self.properties);
+        return crate::client::check_properties(&self.properties).map_err(SettingsError::Client);
         #[cfg(not(feature = "client"))]
-        Err(NO_CLIENT.to_owned())
+        Err(SettingsError::NoClient)
     }
 }
 

@@ -29,29 +29,46 @@ pub struct Endpoints {
     preferred: Arc<AtomicUsize>,
 }
 
+/// What is wrong with a broker's URL. No message quotes the URL, which may hold a password.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum UrlError {
+    /// It lacks `://`.
+    #[error("the URL has no scheme")]
+    NoScheme,
+    /// The credentials contain `/` or `?`.
+    #[error("the user or the password has a character that must be percent-encoded")]
+    UnencodedCredentials,
+    /// The AMQP client refuses it.
+    #[error("the scheme, host, port or query of the URL is not valid")]
+    Malformed,
+    /// One of its hosts is empty.
+    #[error("the URL has no host")]
+    NoHost,
+}
+
 impl Endpoints {
     /// Reads `amqp[s]://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]…][/VHOST]`. `authorities` are certificates in PEM that are
     /// trusted besides those of the system.
     ///
     /// # Errors
     /// What is wrong with the URL, without its password.
-    pub fn parse(url: &str, authorities: Option<String>) -> Result<Endpoints, String> {
-        let (scheme, rest) = url.split_once("://").ok_or("the URL has no scheme")?;
+    pub fn parse(url: &str, authorities: Option<String>) -> Result<Endpoints, UrlError> {
+        let (scheme, rest) = url.split_once("://").ok_or(UrlError::NoScheme)?;
         let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let (user, hosts) = authority.split_at(authority.rfind('@').map_or(0, |at| at + 1));
         if path.contains('@') {
-            return Err("the user or the password has a character that must be percent-encoded".to_owned());
+            return Err(UrlError::UnencodedCredentials);
         }
         // A lone slash means the virtual host with an empty name, which hardly any broker has.
         let path = path.strip_prefix('/').filter(|rest| rest.is_empty() || rest.starts_with('?')).unwrap_or(path);
         let node = |host: &str| {
             // The parser's errors quote the URL or pieces of it.
             let parsed = format!("{scheme}://{user}{host}{path}").parse();
-            let mut node: AMQPUri = parsed.map_err(|_| "the scheme, host, port or query of the URL is not valid")?;
+            let mut node: AMQPUri = parsed.map_err(|_| UrlError::Malformed)?;
             node.query.heartbeat.get_or_insert(HEARTBEAT_SECONDS);
-            if host.is_empty() { Err("the URL has no host".to_owned()) } else { Ok(node) }
+            if host.is_empty() { Err(UrlError::NoHost) } else { Ok(node) }
         };
-        let nodes = hosts.split(',').map(node).collect::<Result<Vec<_>, String>>()?;
+        let nodes = hosts.split(',').map(node).collect::<Result<Vec<_>, UrlError>>()?;
         let preferred = Arc::new(AtomicUsize::new(fastrand::usize(..nodes.len())));
         Ok(Endpoints { nodes, authorities, preferred })
     }

@@ -16,4 +16,4 @@ mod topology;
 mod unreadable;
 
 pub use broker::RabbitMq;
-pub use connection::Endpoints;
+pub use connection::{Endpoints, UrlError};

@@ -90,13 +90,16 @@ impl BackendConfig {
             Some("amqp" | "amqps") => {
                 let authorities = self.ca_file.as_ref().map(std::fs::read_to_string).transpose();
                 let authorities = authorities.map_err(|error| format!("cannot read the ca_file: {error}"))?;
-                Endpoints::parse(url, authorities).map(|endpoints| Some(BrokerAddress::RabbitMq(endpoints)))
+                let endpoints = Endpoints::parse(url, authorities).map_err(|error| error.to_string())?;
+                Ok(Some(BrokerAddress::RabbitMq(endpoints)))
             }
             Some("kafka") => {
-                let mut settings = KafkaSettings::parse(url, self.ca_file.as_deref(), &self.kafka.properties)?;
+                let mut settings = KafkaSettings::parse(url, self.ca_file.as_deref(), &self.kafka.properties)
+                    .map_err(|error| error.to_string())?;
                 (settings.partitions, settings.replication_factor) =
                     (self.kafka.partitions, self.kafka.replication_factor);
-                settings.check().map(|()| Some(BrokerAddress::Kafka(settings)))
+                settings.check().map_err(|error| error.to_string())?;
+                Ok(Some(BrokerAddress::Kafka(settings)))
             }
             _ => Err("the URL names no broker that the queue-bridge supports".to_owned()),
         }

@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 use std::time::Duration;
 
-use basics::ByteSize;
+use basics::{ByteSize, ByteSizeError};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -34,6 +34,29 @@ pub enum MemorySize {
 pub struct ListenAddress {
     host: String,
     port: u16,
+}
+
+/// Why a text is not a value of the expected type. Each variant begins with that text.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ValueError {
+    /// It is not a duration, for this reason.
+    #[error("{0:?} {1}")]
+    Duration(String, String),
+    /// It is not a size.
+    #[error("{0:?} is not a size: {1}")]
+    Size(String, ByteSizeError),
+    /// It is not an allowed share of memory.
+    #[error("{0:?} is not a percentage from 1% to 90%")]
+    Percentage(String),
+    /// An address lacks its port.
+    #[error("{0:?} has no port")]
+    NoPort(String),
+    /// The port of an address is not a number in range.
+    #[error("{0:?} does not end with a port from 0 to 65535")]
+    InvalidPort(String),
+    /// An address lacks its host.
+    #[error("{0:?} has no host")]
+    NoHost(String),
 }
 
 impl MemorySize {
@@ -74,10 +97,11 @@ impl ListenAddress {
 }
 
 impl FromStr for ConfigDuration {
-    type Err = String;
+    type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let ms = basics::quantity::parse_duration_ms(text).map_err(|error| format!("{text:?} {error}"))?;
+        let ms = basics::quantity::parse_duration_ms(text)
+            .map_err(|error| ValueError::Duration(text.to_owned(), error.to_string()))?;
         Ok(ConfigDuration(Duration::from_millis(ms)))
     }
 }
@@ -95,12 +119,10 @@ impl fmt::Display for ConfigDuration {
 }
 
 impl FromStr for ConfigSize {
-    type Err = String;
+    type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        text.parse()
-            .map(|ByteSize(bytes)| ConfigSize(bytes))
-            .map_err(|error| format!("{text:?} is not a size: {error}"))
+        text.parse().map(|ByteSize(bytes)| ConfigSize(bytes)).map_err(|error| ValueError::Size(text.to_owned(), error))
     }
 }
 
@@ -111,14 +133,14 @@ impl fmt::Display for ConfigSize {
 }
 
 impl FromStr for MemorySize {
-    type Err = String;
+    type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let Some(percent) = text.strip_suffix('%') else {
             return text.parse().map(|ConfigSize(bytes)| MemorySize::Bytes(bytes));
         };
         let percent = percent.trim().parse().ok().filter(|percent| (1..=90).contains(percent));
-        percent.map(MemorySize::Percent).ok_or_else(|| format!("{text:?} is not a percentage from 1% to 90%"))
+        percent.map(MemorySize::Percent).ok_or_else(|| ValueError::Percentage(text.to_owned()))
     }
 }
 
@@ -132,16 +154,16 @@ impl fmt::Display for MemorySize {
 }
 
 impl FromStr for ListenAddress {
-    type Err = String;
+    type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (host, port) = text.rsplit_once(':').ok_or_else(|| format!("{text:?} has no port"))?;
-        let port = port.parse().map_err(|_| format!("{text:?} does not end with a port from 0 to 65535"))?;
+        let (host, port) = text.rsplit_once(':').ok_or_else(|| ValueError::NoPort(text.to_owned()))?;
+        let port = port.parse().map_err(|_| ValueError::InvalidPort(text.to_owned()))?;
         let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
         let host = bare.unwrap_or(host);
         let has_stray_colon = bare.is_none() && host.contains(':');
         if host.is_empty() || has_stray_colon || host.contains(char::is_whitespace) {
-            return Err(format!("{text:?} has no host"));
+            return Err(ValueError::NoHost(text.to_owned()));
         }
         Ok(ListenAddress { host: host.to_owned(), port })
     }
@@ -162,14 +184,14 @@ pub(crate) fn check_format(text: &str, schema: &Value) -> Result<(), String> {
     match schema["format"].as_str() {
         Some("duration") => bounded::<ConfigDuration>(text, schema),
         Some("size") => bounded::<ConfigSize>(text, schema),
-        Some("memory") => text.parse::<MemorySize>().map(drop),
-        Some("listen-address") => text.parse::<ListenAddress>().map(drop),
+        Some("memory") => text.parse::<MemorySize>().map(drop).map_err(|error| error.to_string()),
+        Some("listen-address") => text.parse::<ListenAddress>().map(drop).map_err(|error| error.to_string()),
         Some(_) | None => Ok(()),
     }
 }
 
-fn bounded<T: FromStr<Err = String> + PartialOrd>(text: &str, schema: &Value) -> Result<(), String> {
-    let value: T = text.parse()?;
+fn bounded<T: FromStr<Err = ValueError> + PartialOrd>(text: &str, schema: &Value) -> Result<(), String> {
+    let value = text.parse::<T>().map_err(|error| error.to_string())?;
     let bound = |name: &str| schema.get(name).and_then(Value::as_str).and_then(|bound| bound.parse::<T>().ok());
     let is_below = bound("x-least").is_some_and(|least| value < least);
     let is_above = bound("x-most").is_some_and(|most| value > most);

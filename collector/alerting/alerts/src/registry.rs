@@ -12,7 +12,7 @@ use model::{CollectorId, LabelSet};
 use parking_lot::Mutex;
 use rules::GroupView;
 use service::tenant_file;
-use service::tenant_file::{Entry, TenantEntries};
+use service::tenant_file::{Entry, ReadError, TenantEntries};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -125,8 +125,8 @@ impl RuleRegistry {
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
-    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, String>); 3] {
-        fn of<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, String>) {
+    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, ReadError>); 3] {
+        fn of<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
             (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|own| own.len()).sum()))
         }
         [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir), of::<StoredIncident>(disk, dir)]

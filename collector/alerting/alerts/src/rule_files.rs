@@ -78,9 +78,17 @@ pub(crate) fn parse(path: &Path, text: Result<String, String>, interval: Duratio
     }
 }
 
+/// A rule file cannot be opened or read.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot read {}: {source}", path.display())]
+pub struct FileError {
+    path: PathBuf,
+    source: std::io::Error,
+}
+
 /// Opens a file, or says why it cannot be opened.
-pub fn open(path: &Path) -> Result<std::fs::File, String> {
-    std::fs::File::open(path).map_err(|error| cannot_read(path, &error))
+pub fn open(path: &Path) -> Result<std::fs::File, FileError> {
+    std::fs::File::open(path).map_err(|error| cannot_read(path, error))
 }
 
 pub(crate) fn read(path: &Path) -> Result<String, String> {
@@ -88,16 +96,18 @@ pub(crate) fn read(path: &Path) -> Result<String, String> {
         return Err(format!("this is a directory; specify files, such as {}", path.join("*.yml").display()));
     }
     let mut text = String::new();
-    open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, &error))?;
+    let file = open(path).map_err(|error| error.to_string())?;
+    file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, error).to_string())?;
     if text.len() as u64 > FILE_BYTES_MAX {
         return Err(format!("the file is larger than {FILE_BYTES_MAX} bytes; split it"));
     }
     Ok(text)
 }
 
-fn cannot_read(path: &Path, error: &std::io::Error) -> String {
+fn cannot_read(path: &Path, source: std::io::Error) -> FileError {
     // A relative path depends on the working directory, which may not be the one the operator expects.
-    format!("cannot read {}: {error}", std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display())
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    FileError { path, source }
 }
 
 /// The files that paths and patterns name, each once, and the folders that exist and cannot be listed. A path without

@@ -118,11 +118,16 @@ pub(crate) struct Group {
     pub(crate) labels: Labels,
 }
 
+/// What is wrong with the configuration files. It is shown with one problem on each line.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", problems.join("\n  "))]
+pub struct ConfigError {
+    /// The first error of each job, with its file and line.
+    pub(crate) problems: Vec<String>,
+}
+
 /// Reads configuration files. Paths in a file are relative to its folder.
-///
-/// # Errors
-/// The first error of each job, with its file and line.
-pub fn load(files: &[PathBuf]) -> Result<Jobs, Vec<String>> {
+pub fn load(files: &[PathBuf]) -> Result<Jobs, ConfigError> {
     let (mut all, mut errors) = (Jobs::default(), Vec::new());
     for path in files {
         match read(path).and_then(|root| included_by(&root, path).map_err(|error| shown(path, &error))) {
@@ -139,7 +144,7 @@ pub fn load(files: &[PathBuf]) -> Result<Jobs, Vec<String>> {
             }
         }
     }
-    if errors.is_empty() { Ok(all) } else { Err(errors) }
+    if errors.is_empty() { Ok(all) } else { Err(ConfigError { problems: errors }) }
 }
 
 /// Reads a file of `file_sd_configs`, in JSON or YAML.

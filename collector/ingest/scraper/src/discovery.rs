@@ -46,7 +46,7 @@ impl Discovery {
         let mut found = Found::default();
         match config::load(&self.files) {
             Ok(jobs) => self.jobs = jobs,
-            Err(errors) => found.errors = errors,
+            Err(config::ConfigError { problems: errors }) => found.errors = errors,
         }
         let mut earlier = std::mem::take(&mut self.groups);
         for path in self.jobs.jobs.iter().flat_map(|job| &job.files).flat_map(|pattern| config::matching(pattern)) {

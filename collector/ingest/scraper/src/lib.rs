@@ -31,7 +31,7 @@ mod series;
 mod target;
 
 pub use api::{TARGETS_PATH, Targets, operation};
-pub use config::{Jobs, load};
+pub use config::{ConfigError, Jobs, load};
 
 use basics::{Clock, MemoryBudget, TenantName};
 use connections::Connections;

@@ -4,7 +4,7 @@ use super::*;
 
 fn parse(url: &str, ca_file: Option<&str>, properties: &[(&str, &str)]) -> Result<KafkaSettings, String> {
     let properties = properties.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-    KafkaSettings::parse(url, ca_file.map(Path::new), &properties)
+    KafkaSettings::parse(url, ca_file.map(Path::new), &properties).map_err(|error| error.to_string())
 }
 
 #[test]

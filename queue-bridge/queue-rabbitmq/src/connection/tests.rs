@@ -25,7 +25,7 @@ fn an_invalid_url_is_refused_without_showing_its_password() {
     for url in
         ["broker:5672", "amqp://u:hunter2@", "amqp://u:hunter2@a,,b", "amqp://u:hunter2/x@a", "amqp://u:hunter2@a:x"]
     {
-        let error = Endpoints::parse(url, None).unwrap_err();
+        let error = Endpoints::parse(url, None).unwrap_err().to_string();
         assert!(!error.contains("hunter2"), "{url}: {error}");
     }
 }

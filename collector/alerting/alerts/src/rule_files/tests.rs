@@ -32,7 +32,7 @@ fn a_check_runs_tests_over_the_rule_files_beside_them() {
 
 #[test]
 fn a_file_that_is_not_found_is_named_by_its_whole_path() {
-    let error = open(Path::new("rules/shop.yml")).unwrap_err();
+    let error = open(Path::new("rules/shop.yml")).unwrap_err().to_string();
     let whole = std::env::current_dir().unwrap().join("rules/shop.yml");
     assert!(error.starts_with(&format!("cannot read {}: ", whole.display())), "{error}");
 }

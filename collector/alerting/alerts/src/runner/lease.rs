@@ -13,6 +13,7 @@
 use basics::{ByteReader, Clock};
 use bytes::Bytes;
 use model::CollectorId;
+use service::BoxError;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
@@ -30,16 +31,16 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 
 const _: () = assert!(3 * (RENEW_INTERVAL.as_secs() + POLL_INTERVAL.as_secs()) <= EXPIRY.as_secs());
 
-/// A document that all collectors share. Of two that write the same version, one fails. Errors are texts for the log.
+/// A document that all collectors share. Of two that write the same version, one fails. Errors are only logged.
 pub trait LeaseDocument: Send {
     /// The number of the newest version that is known, which is 0 for none, and its content.
     fn newest(&self) -> (u64, Option<&Bytes>);
 
     /// Reads the newest version.
-    fn refresh(&mut self) -> impl Future<Output = Result<(), String>> + Send;
+    fn refresh(&mut self) -> impl Future<Output = Result<(), BoxError>> + Send;
 
     /// Writes the successor of the known version. False when another collector was first.
-    fn try_write(&mut self, content: Bytes) -> impl Future<Output = Result<bool, String>> + Send;
+    fn try_write(&mut self, content: Bytes) -> impl Future<Output = Result<bool, BoxError>> + Send;
 }
 
 /// What this process is to do.
@@ -208,7 +209,7 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
         let Err(error) = self.exchange(&wish).await else { return self.failing_since = None };
         let now = self.clock.monotonic();
         if self.failing_since.is_none() {
-            tracing::warn!(error, "cannot read or renew a lease; retrying");
+            tracing::warn!(error = basics::error_chain(&*error), "cannot read or renew a lease; retrying");
         }
         // The holder may be unable to renew, and gets its full time when the database is back.
         self.seen = self.seen.map(|(number, _)| (number, now));
@@ -219,7 +220,7 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
         }
     }
 
-    async fn exchange(&mut self, wish: &Wish) -> Result<(), String> {
+    async fn exchange(&mut self, wish: &Wish) -> Result<(), BoxError> {
         // After a lost race the winner's version is read at once.
         for _ in 0..2 {
             self.document.refresh().await?;

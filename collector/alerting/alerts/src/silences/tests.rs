@@ -2,6 +2,7 @@ use super::*;
 use basics::Timestamp;
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
 pub(crate) const DIR: &str = "/data";
@@ -177,7 +178,8 @@ fn an_acknowledged_silence_survives_a_power_cut_at_any_call() {
 fn a_damaged_file_silences_nothing_and_is_left_as_it_is() {
     let (disk, path) = (disk(), Path::new("/data/silences"));
     open(&disk, clock()).add(&tenant("default"), of_job("cart")).unwrap();
-    assert_eq!(crate::registry::RuleRegistry::check(&disk, Path::new(DIR))[0], ("silences", Ok(1)));
+    let [(file, entries), ..] = crate::registry::RuleRegistry::check(&disk, Path::new(DIR));
+    assert_eq!((file, entries.map_err(|error| error.to_string())), ("silences", Ok(1)));
     disk.flip(path, 40, 1);
     let (damaged, silences) = (disk.bytes_of(path), open(&disk, clock()));
     assert!(!is_muted(&silences, "job=cart", AlertState::Firing));

@@ -10,7 +10,8 @@ fn loaded(text: &str) -> Result<Jobs, Vec<String>> {
     std::fs::write(folder.path().join("prometheus.yml"), text).unwrap();
     std::fs::write(folder.path().join("more.yml"), "scrape_configs: [{job_name: more}]").unwrap();
     let without_folder = |error: String| error.replace(&format!("{}/", folder.path().display()), "");
-    load(&[folder.path().join("prometheus.yml")]).map_err(|errors| errors.into_iter().map(without_folder).collect())
+    load(&[folder.path().join("prometheus.yml")])
+        .map_err(|error| error.problems.into_iter().map(without_folder).collect())
 }
 
 #[test]

@@ -36,15 +36,15 @@ impl LeaseDocument for Shared {
         (self.known.0, self.known.1.as_ref())
     }
 
-    async fn refresh(&mut self) -> Result<(), String> {
+    async fn refresh(&mut self) -> Result<(), BoxError> {
         if *self.is_away.lock() {
-            return Err("away".to_owned());
+            return Err("away".into());
         }
         self.known = self.stored.lock().clone();
         Ok(())
     }
 
-    async fn try_write(&mut self, content: Bytes) -> Result<bool, String> {
+    async fn try_write(&mut self, content: Bytes) -> Result<bool, BoxError> {
         let mut stored = self.stored.lock();
         let is_first = stored.0 == self.known.0;
         if is_first {
