@@ -28,7 +28,7 @@ export default defineConfig(({ command }) => ({
           groups: [
             {
               name: 'shared',
-              test: /src\/(frame|api)\/|src\/components\/(query-box|time-picker|finding-banner|finding-text|request-series|sparkline|services)\.tsx?$|node_modules\/(preact|@preact)\//,
+              test: /src\/(frame|api)\/|src\/components\/(query-box|time-picker|finding-banner|finding-text|sparkline)\.tsx$|src\/lib\/(request-series|services)\.ts$|node_modules\/(preact|@preact)\//,
               priority: 2,
             },
             {
@@ -37,7 +37,7 @@ export default defineConfig(({ command }) => ({
               priority: 1,
             },
             // Only the page of metrics needs it.
-            { name: 'promql', test: /components\/promql|codemirror|lezer|lru-cache/, priority: 0 },
+            { name: 'promql', test: /src\/lib\/promql|codemirror|lezer|lru-cache/, priority: 0 },
           ],
         },
       },

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { korean } from '../src/components/error-messages';
+import { korean } from '../src/lib/error-messages';
 import { accessibility, launch, open, OTLP, WEB } from './browser';
 import { pairs, send, tell as tellShop } from './shop.mjs';
 

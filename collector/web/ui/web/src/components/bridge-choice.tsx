@@ -2,7 +2,7 @@
 import { hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import { useLoad, type Loaded } from '../frame/load';
-import { bridges, type BridgeKind } from './bridges';
+import { bridges, type BridgeKind } from '../lib/bridges';
 import { ErrorNotice } from './error-notice';
 
 const SETTINGS = {

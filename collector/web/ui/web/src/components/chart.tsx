@@ -8,9 +8,9 @@ import { change, href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { theme } from '../frame/theme';
 import { clock, day, minute, zone } from '../frame/time';
-import { at, joined, type Mark } from './scale';
-import { distinct, type Example, type Line } from './lines';
-import { isNarrow } from './narrow';
+import { at, joined, type Mark } from '../lib/scale';
+import { distinct, type Example, type Line } from '../lib/lines';
+import { isNarrow } from '../lib/narrow';
 import './chart.css';
 
 const text = texts({

@@ -4,7 +4,7 @@ import { get, post, type ApiError } from '../api/client';
 import { useLoad } from '../frame/load';
 import { refresh } from '../frame/range';
 import { texts } from '../frame/texts';
-import { translated } from './error-messages';
+import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: {

@@ -1,8 +1,8 @@
 // Which attributes stand in the list as columns.
 import { useLoad } from '../frame/load';
 import { change } from '../frame/router';
-import type { Signal } from './compare-link';
-import { fields, type Query } from './counts';
+import type { Signal } from '../lib/compare-link';
+import { fields, type Query } from '../lib/counts';
 import './notes.css';
 
 const SHOWN_ALWAYS = {

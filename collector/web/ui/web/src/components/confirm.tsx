@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { texts } from '../frame/texts';
-import { translated } from './error-messages';
+import { translated } from '../lib/error-messages';
 import './bridges.css';
 
 const text = texts({

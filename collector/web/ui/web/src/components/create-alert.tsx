@@ -6,8 +6,8 @@ import { isFile } from '../frame/file';
 import { useLoad } from '../frame/load';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { translated } from './error-messages';
-import { pipes } from './query-syntax';
+import { translated } from '../lib/error-messages';
+import { pipes } from '../lib/query-syntax';
 import './create-alert.css';
 
 const text = texts({

@@ -3,7 +3,7 @@ import type { ApiError } from '../api/client';
 import { missing } from '../api/missing';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
-import { translated } from './error-messages';
+import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: {

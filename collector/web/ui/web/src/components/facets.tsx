@@ -4,10 +4,10 @@ import { count, share } from '../frame/figures';
 import { useLoad } from '../frame/load';
 import { change, hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
-import type { Signal } from './compare-link';
-import { facet, fields, type Query } from './counts';
+import type { Signal } from '../lib/compare-link';
+import { facet, fields, type Query } from '../lib/counts';
 import { bodyText } from './message';
-import { and, condition, named } from './query-syntax';
+import { and, condition, named } from '../lib/query-syntax';
 import './notes.css';
 
 const text = texts({

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { summariseIncident, whatOf } from './finding-text';
-import type { Fault, Findings } from './findings';
+import type { Fault, Findings } from '../lib/findings';
 
 const figures = { spans: 200, affected: 50, errors: 90, slow: 0, p50_nano: 1e7, p95_nano: 1e8 };
 const counted = { start: '2026-01-01T00:10:00.000000500Z', end: '2026-01-01T00:19:59.999000001Z' };

@@ -16,12 +16,12 @@ import {
   type Findings,
   type Incident,
   type NewPattern,
-} from './findings';
+} from '../lib/findings';
 import type { FindingSummary } from './finding-banner';
 import { plain } from './message';
-import { refusalOf } from './proxies';
-import { condition, servicesIn } from './query-syntax';
-import { traceIdIn } from './trace-id';
+import { refusalOf } from '../lib/proxies';
+import { condition, servicesIn } from '../lib/query-syntax';
+import { traceIdIn } from '../lib/trace-id';
 
 const text = texts({
   en: {

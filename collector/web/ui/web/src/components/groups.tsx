@@ -9,7 +9,7 @@ import { now, range, rangeParams, useAutoRefresh } from '../frame/range';
 import { change, hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import type { Params } from '../api/client';
-import { sought } from './linked-row';
+import { sought } from '../lib/linked-row';
 import { legible } from './message';
 import { TimePicker } from './time-picker';
 import './groups.css';

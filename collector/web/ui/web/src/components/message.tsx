@@ -1,5 +1,5 @@
 // A message with its fixed words pale and what varies dark: words with digits, as the server's patterns see them.
-import { memo } from './memo';
+import { memo } from '../lib/memo';
 
 /** Words of scripts that are runs of letters; Han, Kana and Hangul stand alone. */
 const WORD = /(?:(?![\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}])[\p{L}\p{M}\p{N}]|\p{N})+/gu;

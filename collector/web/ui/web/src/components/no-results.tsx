@@ -6,7 +6,7 @@ import { hrefWith } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
 import { AdviceList } from './advice';
-import { withField } from './query-syntax';
+import { withField } from '../lib/query-syntax';
 import { PartialNotice } from './error-notice';
 
 const text = texts({

@@ -7,11 +7,11 @@ import { carried, isAutoRefresh, type Range } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { minute } from '../frame/time';
-import { within } from './request-series';
+import { within } from '../lib/request-series';
 import { bodyText, plain } from './message';
-import { firstOf, newSince, wasAbsent } from './newness';
-import { and, ofPattern } from './query-syntax';
-import { width } from './scale';
+import { firstOf, newSince, wasAbsent } from '../lib/newness';
+import { and, ofPattern } from '../lib/query-syntax';
+import { width } from '../lib/scale';
 import { Line } from './sparkline';
 
 const text = texts({

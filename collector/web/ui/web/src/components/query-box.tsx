@@ -4,8 +4,8 @@ import type { ComponentChildren } from 'preact';
 import { placeOfByte, type ApiError } from '../api/client';
 import { useKeys } from '../frame/keys';
 import { texts } from '../frame/texts';
-import type { Complete, Editor } from './query-editor';
-import { translated } from './error-messages';
+import type { Complete, Editor } from '../lib/query-editor';
+import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: { instead: 'Try:' },
@@ -63,8 +63,8 @@ export function QueryBox({
     let isGone = false;
     const load = () =>
       Promise.all([
-        import('./query-editor'),
-        language === 'promql' ? import('./promql').then(({ promql }) => promql()) : undefined,
+        import('../lib/query-editor'),
+        language === 'promql' ? import('../lib/promql').then(({ promql }) => promql()) : undefined,
       ]);
     void editorWanted.then(load).then(([{ edit }, extensions]) => {
       if (isGone || !box.current) return;

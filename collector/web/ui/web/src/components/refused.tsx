@@ -3,8 +3,8 @@ import { get, type Schemas } from '../api/client';
 import { count } from '../frame/figures';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
-import type { Refused } from './ledger';
-import { refusal } from './refusals';
+import type { Refused } from '../lib/ledger';
+import { refusal } from '../lib/refusals';
 import './refused.css';
 
 export type RefusedRequest = Schemas['RefusedRequests']['refused'][number];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { countIn, toBuckets } from './scale';
+import { countIn, toBuckets } from '../lib/scale';
 import { durationsIn, ofDurations } from './selection';
 
 test('bounds of duration become a query that reads back as the same bounds', () => {

@@ -7,9 +7,9 @@ import { toMoments, type Range } from '../frame/range';
 import { go, hrefWith, param } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { clock, day, dateTime } from '../frame/time';
-import { toComparison, type Compared, type Signal } from './compare-link';
-import type { Query } from './counts';
-import { and } from './query-syntax';
+import { toComparison, type Compared, type Signal } from '../lib/compare-link';
+import type { Query } from '../lib/counts';
+import { and } from '../lib/query-syntax';
 import './selection.css';
 
 const text = texts({

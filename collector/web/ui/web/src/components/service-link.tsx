@@ -1,7 +1,7 @@
 // The name of a service in its colour, as a link to its page.
 import { toService } from './finding-text';
 import { legible } from './message';
-import { colourOf } from './services';
+import { colourOf } from '../lib/services';
 
 export function ServiceLink({ service, colour = colourOf(service) }: { service: string; colour?: string }) {
   return (

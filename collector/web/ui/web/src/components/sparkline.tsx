@@ -1,5 +1,5 @@
 // Sparklines for table rows. The numbers beside them say the same, so screen readers skip them.
-import type { Series } from './request-series';
+import type { Series } from '../lib/request-series';
 import './sparkline.css';
 
 /** Requests grow upwards; slow and failed ones hang below, on the same scale unless they are too few for it. */

@@ -7,12 +7,12 @@ import { toMoments, type Range } from '../frame/range';
 import { hrefWith } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
-import type { Signal } from './compare-link';
-import { table, type Query } from './counts';
-import { saveCsv } from './csv';
+import type { Signal } from '../lib/compare-link';
+import { table, type Query } from '../lib/counts';
+import { saveCsv } from '../lib/csv';
 import { bodyText } from './message';
 import { PartialNotice, ErrorNotice } from './error-notice';
-import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, type Curves } from './statistics';
+import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, type Curves } from '../lib/statistics';
 import './table.css';
 
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/;

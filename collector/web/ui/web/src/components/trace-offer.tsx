@@ -2,7 +2,7 @@
 import { carried } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { traceIdIn } from './trace-id';
+import { traceIdIn } from '../lib/trace-id';
 
 const text = texts({
   en: { is: 'This looks like a trace ID.', open: 'View trace', logs: 'View logs' },

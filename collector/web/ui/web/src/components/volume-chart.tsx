@@ -7,7 +7,7 @@ import { toMoments, type Range } from '../frame/range';
 import { change } from '../frame/router';
 import { texts } from '../frame/texts';
 import { clock, day, minute, zone } from '../frame/time';
-import { at, joined, ticks, toBuckets, type Bar, type Mark } from './scale';
+import { at, joined, ticks, toBuckets, type Bar, type Mark } from '../lib/scale';
 import './volume-chart.css';
 
 /** The drawing: 16 for marks, 68 above the line, 46 below it; 1200 wide, whatever the window is. */

@@ -1,9 +1,9 @@
 // What the finder offers for a text, and where each choice leads.
 import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
-import type { Name } from '../components/names';
-import { phrase } from '../components/query-syntax';
-import { traceIdIn } from '../components/trace-id';
+import type { Name } from '../lib/names';
+import { phrase } from '../lib/query-syntax';
+import { traceIdIn } from '../lib/trace-id';
 import { carried } from './range';
 import { href, hrefOf, path } from './router';
 import { language } from './texts';

@@ -6,7 +6,7 @@
 import { effect, signal, untracked } from '@preact/signals';
 import { ALL_ENVIRONMENTS, environment, environmentParam, get, holdRequests, UNLIMITED } from '../api/client';
 import type { Schemas } from '../api/client';
-import { and, condition } from '../components/query-syntax';
+import { and, condition } from '../lib/query-syntax';
 import { range, rangeParams, type Range } from './range';
 import { go, hrefWith } from './router';
 import { texts } from './texts';

@@ -1,7 +1,7 @@
 // The field that finds anything with a name, from every page: Ctrl K, or a click in the rail.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pages } from '../pages';
-import { useNames, type Names } from '../components/names';
+import { useNames, type Names } from '../lib/names';
 import { ErrorNotice } from '../components/error-notice';
 import { choices, type Choice } from './choices';
 import { nameOf, showsFinder } from './keys';

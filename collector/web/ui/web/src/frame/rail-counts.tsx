@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { environment } from '../api/client';
 import { present } from './file';
 import { useFiringCount } from '../components/alerts';
-import { findings, goingOn } from '../components/findings';
+import { findings, goingOn } from '../lib/findings';
 import { useLoad } from './load';
 import { language, plural, texts } from './texts';
 import { savedViews, views } from './views';

@@ -1,7 +1,7 @@
 // `/ui/`: leads to the page that can say something. Nothing ever received: how to send. Spans: the services. Else the logs.
 import { useEffect } from 'preact/hooks';
-import { collectors, withOthers } from '../components/collectors';
-import { ledger, receivedOf } from '../components/ledger';
+import { collectors, withOthers } from '../lib/collectors';
+import { ledger, receivedOf } from '../lib/ledger';
 import { ErrorNotice } from '../components/error-notice';
 import { useLoad } from './load';
 import { carried } from './range';

@@ -4,7 +4,7 @@ import { ApiError } from '../api/client';
 import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
 import { ErrorNotice } from '../components/error-notice';
-import { translated } from '../components/error-messages';
+import { translated } from '../lib/error-messages';
 import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';

@@ -3,8 +3,8 @@ import { getJson, get, post, UNLIMITED, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
-import type { Labels, Line } from '../../components/lines';
-import { width, widthMs } from '../../components/scale';
+import type { Labels, Line } from '../../lib/lines';
+import { width, widthMs } from '../../lib/scale';
 import { isExpression, limitOf } from './limit';
 
 export type Alerting = Schemas['Alerting'];

@@ -11,7 +11,7 @@ import { useTitle } from '../../frame/title';
 import { useAlertsKey } from '../../components/alerts';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
-import { translated } from '../../components/error-messages';
+import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
 import { matchersText, type Alert, type Alerting, type Rule } from './calls';

@@ -4,7 +4,7 @@ import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { keep, kept } from '../../frame/kept';
 import { dateTime, zone } from '../../frame/time';
-import { translated } from '../../components/error-messages';
+import { translated } from '../../lib/error-messages';
 import { alter, nextMorning, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 

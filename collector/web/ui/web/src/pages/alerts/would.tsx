@@ -4,7 +4,7 @@ import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { day, dateTime } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
-import { at } from '../../components/scale';
+import { at } from '../../lib/scale';
 import { past, PAST_DAYS, type Alert, type Past, type Rule } from './calls';
 import { alternatives, limitOf, writerOf } from './limit';
 import { text } from './texts';

@@ -1,7 +1,7 @@
 // A cache reports counters since startup. Rates and latencies are the difference between two responses.
 import { address } from '../../api/client';
-import { distinct } from '../../components/lines';
-import { getFromBridge, sendToBridge } from '../../components/bridges';
+import { distinct } from '../../lib/lines';
+import { getFromBridge, sendToBridge } from '../../lib/bridges';
 
 export interface Counted {
   bytes: number;

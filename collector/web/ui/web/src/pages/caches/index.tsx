@@ -7,7 +7,7 @@ import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../components/bridge-choice';
 import { ErrorNotice } from '../../components/error-notice';
-import { sought } from '../../components/linked-row';
+import { sought } from '../../lib/linked-row';
 import '../../components/bridges.css';
 import {
   between,

@@ -9,12 +9,12 @@ import { change, go, href, hrefWith, param, path, type Changes } from '../../fra
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
-import type { Signal } from '../../components/compare-link';
-import { completion } from '../../components/completion';
+import type { Signal } from '../../lib/compare-link';
+import { completion } from '../../lib/completion';
 import { CopyText } from '../../components/copy-text';
-import { histogram, params, type Query } from '../../components/counts';
+import { histogram, params, type Query } from '../../lib/counts';
 import { durationsOverTime, Heatmap } from '../../components/heatmap';
-import { and, servicesIn } from '../../components/query-syntax';
+import { and, servicesIn } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { durationsIn, ofDurations, timesText, type Picked } from '../../components/selection';
 import { CreateAlert } from '../../components/create-alert';

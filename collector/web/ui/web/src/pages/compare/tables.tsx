@@ -1,7 +1,7 @@
 // The tables of a comparison: conditions with their shares, and steps with their times. The selection is always the upper bar.
 import { count, duration, share } from '../../frame/figures';
 import { href } from '../../frame/router';
-import { coloursAmong } from '../../components/services';
+import { coloursAmong } from '../../lib/services';
 import { text } from './texts';
 import { fieldOf, valueOf, type CompareResponse, type Condition, type Counts } from './words';
 

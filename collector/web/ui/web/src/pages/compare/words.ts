@@ -1,7 +1,7 @@
 // A comparison in words: its conditions, its finding, and all of it as text for a chat.
 import type { Schemas } from '../../api/client';
 import { count, share } from '../../frame/figures';
-import type { Signal } from '../../components/compare-link';
+import type { Signal } from '../../lib/compare-link';
 import { plain } from '../../components/message';
 import { patternText } from '../../components/patterns';
 import { text } from './texts';

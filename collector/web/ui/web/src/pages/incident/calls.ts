@@ -2,18 +2,11 @@
 import { getJson, get, post, type Schemas } from '../../api/client';
 import { present } from '../../frame/file';
 import type { Range } from '../../frame/range';
-import { countsOf, courseOf, rowsOf, within, type Series } from '../../components/request-series';
+import { countsOf, courseOf, rowsOf, within, type Series } from '../../lib/request-series';
 import { affectedShare, perMinute } from '../../components/finding-text';
-import {
-  countedOf,
-  hasBadSpans,
-  isOutage,
-  type Fault,
-  type Findings,
-  type NewPattern,
-} from '../../components/findings';
-import { width, widthMs } from '../../components/scale';
-import { tableOfSpans, type Span } from '../../components/spans';
+import { countedOf, hasBadSpans, isOutage, type Fault, type Findings, type NewPattern } from '../../lib/findings';
+import { width, widthMs } from '../../lib/scale';
+import { tableOfSpans, type Span } from '../../lib/spans';
 
 const MINUTE = 60_000;
 const BUCKETS = 120;

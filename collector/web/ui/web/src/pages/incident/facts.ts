@@ -5,9 +5,9 @@ import { bytes, count, duration, share, short } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { href, hrefOf, hrefWith } from '../../frame/router';
 import { clock, day, dateTime, zone, zoneName } from '../../frame/time';
-import { toFaultComparison } from '../../components/compare-link';
-import { countedOf, hasBadSpans, rangeOf, sharedByAll, type Fault, type NewPattern } from '../../components/findings';
-import { fullest, reasonText, type Instance } from '../../components/instances';
+import { toFaultComparison } from '../../lib/compare-link';
+import { countedOf, hasBadSpans, rangeOf, sharedByAll, type Fault, type NewPattern } from '../../lib/findings';
+import { fullest, reasonText, type Instance } from '../../lib/instances';
 import {
   afterRelease,
   firstLine,

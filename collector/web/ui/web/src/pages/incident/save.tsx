@@ -5,7 +5,7 @@ import { withoutPrefix } from '../../api/prefix';
 import { rangeParams, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
-import { translated } from '../../components/error-messages';
+import { translated } from '../../lib/error-messages';
 import '../../components/create-alert.css';
 
 const text = texts({

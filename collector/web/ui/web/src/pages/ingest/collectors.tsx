@@ -1,7 +1,7 @@
 // The collectors of one ClickHouse, and how far each has stored its data.
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
-import type { Collectors } from '../../components/collectors';
+import type { Collectors } from '../../lib/collectors';
 
 const text = texts({
   en: {

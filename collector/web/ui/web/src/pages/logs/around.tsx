@@ -5,7 +5,7 @@ import { useLoad } from '../../frame/load';
 import { range, toMoments } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { ofNanoseconds, precise } from '../../frame/time';
-import { named } from '../../components/query-syntax';
+import { named } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { List } from './list';
 import { text } from './texts';

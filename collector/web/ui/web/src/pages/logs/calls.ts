@@ -1,6 +1,6 @@
 // The API calls of the Logs page.
 import { get } from '../../api/client';
-import { params, type Query } from '../../components/counts';
+import { params, type Query } from '../../lib/counts';
 
 export type { Query };
 

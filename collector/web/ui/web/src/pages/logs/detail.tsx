@@ -7,7 +7,7 @@ import { change, href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
 import { JsonTree, structureOf } from '../../components/json-tree';
 import { plain } from '../../components/message';
-import { and, bodyField, condition, fieldName } from '../../components/query-syntax';
+import { and, bodyField, condition, fieldName } from '../../lib/query-syntax';
 import { StackTrace } from '../../components/stack-trace';
 import { text } from './texts';
 

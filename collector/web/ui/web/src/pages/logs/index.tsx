@@ -10,9 +10,9 @@ import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
 import { QueryBox } from '../../components/query-box';
 import { Columns } from '../../components/columns';
-import { completion } from '../../components/completion';
-import { histogram, type Query } from '../../components/counts';
-import { marked } from '../../components/marks';
+import { completion } from '../../lib/completion';
+import { histogram, type Query } from '../../lib/counts';
+import { marked } from '../../lib/marks';
 import {
   concerning,
   countedOf,
@@ -21,12 +21,12 @@ import {
   sharedByAll,
   type Findings,
   type NewPattern,
-} from '../../components/findings';
+} from '../../lib/findings';
 import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
 import { NoResults } from '../../components/no-results';
-import { named, pipes, servicesIn } from '../../components/query-syntax';
+import { named, pipes, servicesIn } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { countIn } from '../../components/scale';
+import { countIn } from '../../lib/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { Table } from '../../components/table';
 import { firstLine } from '../../components/finding-text';
@@ -38,7 +38,7 @@ import { Around } from './around';
 import { Exports } from './exports';
 import { useFollowing, type Line } from './follow';
 import { List } from './list';
-import { firstOf } from '../../components/newness';
+import { firstOf } from '../../lib/newness';
 import { Notes } from './notes';
 import { useRecords } from './records';
 import { Selected } from './selected';

@@ -3,7 +3,7 @@ import type { Record_ } from '../../api/client';
 import { placeOfByte } from '../../api/client';
 import { entriesOf } from './detail';
 import { newestFirst } from './follow';
-import { newSince } from '../../components/newness';
+import { newSince } from '../../lib/newness';
 import { repeated, valueOf } from './record';
 
 const record: Record_ = {

@@ -1,7 +1,7 @@
 // Beside the records: the patterns of their messages, new ones first, and the values of fields with their counts.
 import { hrefWith } from '../../frame/router';
 import { Facets } from '../../components/facets';
-import { sharedByAll, type NewPattern } from '../../components/findings';
+import { sharedByAll, type NewPattern } from '../../lib/findings';
 import { Patterns } from '../../components/patterns';
 import type { Query } from './calls';
 

@@ -3,11 +3,11 @@ import type { Record_ } from '../../api/client';
 import { hrefWith } from '../../frame/router';
 import { ofNanoseconds, precise, dateTime } from '../../frame/time';
 import { structureOf, valueAt } from '../../components/json-tree';
-import { memo } from '../../components/memo';
+import { memo } from '../../lib/memo';
 import { bodyText, Message } from '../../components/message';
-import { sign } from '../../components/levels';
-import { roleOf } from '../../components/proxies';
-import { colourOf } from '../../components/services';
+import { sign } from '../../lib/levels';
+import { roleOf } from '../../lib/proxies';
+import { colourOf } from '../../lib/services';
 import { Detail } from './detail';
 
 export interface Row {

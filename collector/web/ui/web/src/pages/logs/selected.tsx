@@ -1,6 +1,6 @@
 // Text that is selected in a record can be looked for: the offer stands beside the selection.
 import { useEffect, useState } from 'preact/hooks';
-import { and, phrase } from '../../components/query-syntax';
+import { and, phrase } from '../../lib/query-syntax';
 import { text } from './texts';
 
 interface Offer {

@@ -1,8 +1,8 @@
 // Calls the collector's Prometheus API, and converts the responses for charts.
 import { getJson } from '../../api/client';
 import type { Range } from '../../frame/range';
-import { distinct, type Example, type Labels, type Line } from '../../components/lines';
-import { width, widthMs } from '../../components/scale';
+import { distinct, type Example, type Labels, type Line } from '../../lib/lines';
+import { width, widthMs } from '../../lib/scale';
 import { ofClassic, ofNative, type Distribution, type Native } from './buckets';
 import { defaultFunction, written, type Metric } from './built';
 import { heatQuery, isPerStep } from './histogram-queries';

@@ -2,8 +2,8 @@
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
 import { Chart, colourAt, dashAt, DASHES } from '../../components/chart';
-import { saveCsv } from '../../components/csv';
-import type { Mark } from '../../components/scale';
+import { saveCsv } from '../../lib/csv';
+import type { Mark } from '../../lib/scale';
 import { DRAWN, figuresOf, nameOf, split, type Example, type Line, type Shown } from './calls';
 import { curveFigureOf, unitOf } from './histogram-queries';
 import { text } from './texts';

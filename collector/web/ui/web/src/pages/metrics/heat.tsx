@@ -6,7 +6,7 @@ import { toMoments } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { clock, dateTime, zone } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
-import { at, ticks, type Mark } from '../../components/scale';
+import { at, ticks, type Mark } from '../../lib/scale';
 import {
   countIn,
   edgesOf,

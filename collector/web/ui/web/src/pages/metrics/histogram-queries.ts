@@ -2,7 +2,7 @@
 import { bytes, duration, short } from '../../frame/figures';
 import { distance } from '../../frame/range';
 import { language } from '../../frame/texts';
-import { condition } from '../../components/query-syntax';
+import { condition } from '../../lib/query-syntax';
 import type { Labels } from './calls';
 
 const SPANS = 'traces_spanmetrics_latency';

@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
-import { closest, useNames } from '../../components/names';
+import { closest, useNames } from '../../lib/names';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { usualQuery, type Metric } from './calls';
 import { text } from './texts';

@@ -1,5 +1,5 @@
 // Topics, subscriptions, consumers and messages, as a queue-bridge tells them.
-import { getFromBridge, postToBridge, sendToBridge } from '../../components/bridges';
+import { getFromBridge, postToBridge, sendToBridge } from '../../lib/bridges';
 
 export interface Subscription {
   name: string;

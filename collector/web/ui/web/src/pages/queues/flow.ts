@@ -2,8 +2,8 @@
 // A queue belongs to no environment, so the selected one does not apply.
 import { getJson, UNLIMITED } from '../../api/client';
 import type { Range } from '../../frame/range';
-import type { Labels } from '../../components/lines';
-import { width, widthMs } from '../../components/scale';
+import type { Labels } from '../../lib/lines';
+import { width, widthMs } from '../../lib/scale';
 import type { Place, Subscription } from './calls';
 
 const PUBLISHED = 'outrigger_queue_published_messages_total';

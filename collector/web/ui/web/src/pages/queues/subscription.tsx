@@ -5,7 +5,7 @@ import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { Confirm } from '../../components/confirm';
-import { translated } from '../../components/error-messages';
+import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import {
   consumers,

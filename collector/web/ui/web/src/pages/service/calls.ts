@@ -1,8 +1,8 @@
 // The API calls of a service's page: its requests over time, its operations, and its neighbours.
 import type { Range } from '../../frame/range';
-import { countsOf, courseOf, stretches, within, type Course } from '../../components/request-series';
-import { lasting, type Fault, type Findings } from '../../components/findings';
-import { readGraph, readOperations, type Figures, type Graph } from '../../components/spans';
+import { countsOf, courseOf, stretches, within, type Course } from '../../lib/request-series';
+import { lasting, type Fault, type Findings } from '../../lib/findings';
+import { readGraph, readOperations, type Figures, type Graph } from '../../lib/spans';
 
 /** Buckets of the chart. */
 const BUCKETS = 120;

@@ -2,10 +2,10 @@
 import { count, share } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
-import { isSlower } from '../../components/request-series';
-import { proxyText, refusedIn } from '../../components/proxies';
-import { condition } from '../../components/query-syntax';
-import { callsOf, type ProxyFigures } from '../../components/spans';
+import { isSlower } from '../../lib/request-series';
+import { proxyText, refusedIn } from '../../lib/proxies';
+import { condition } from '../../lib/query-syntax';
+import { callsOf, type ProxyFigures } from '../../lib/spans';
 import { rateText, took, toService, toStatements } from '../../components/finding-text';
 import type { Neighbour } from './calls';
 import { useFold } from './tables';

@@ -2,10 +2,10 @@
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { clock } from '../../frame/time';
-import { isSlower, type Course, type Series } from '../../components/request-series';
-import type { Findings } from '../../components/findings';
-import type { Version } from '../../components/instances';
-import { at } from '../../components/scale';
+import { isSlower, type Course, type Series } from '../../lib/request-series';
+import type { Findings } from '../../lib/findings';
+import type { Version } from '../../lib/instances';
+import { at } from '../../lib/scale';
 import { lineOf } from '../../components/sparkline';
 import { VolumeChart } from '../../components/volume-chart';
 import { text } from './texts';

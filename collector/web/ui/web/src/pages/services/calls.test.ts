@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stretches } from '../../components/request-series';
+import { stretches } from '../../lib/request-series';
 import { withIdle } from './calls';
 import { place } from './layout';
 

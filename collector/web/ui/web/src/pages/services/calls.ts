@@ -1,15 +1,8 @@
 // The API calls of the Services page: figures, the graph, time series and findings.
 import type { Range } from '../../frame/range';
-import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../components/request-series';
-import { lasting, type Fault, type Findings } from '../../components/findings';
-import {
-  readGraph,
-  readServices,
-  tableOfSpans,
-  type Figures,
-  type Graph,
-  type ServiceFigures,
-} from '../../components/spans';
+import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../lib/request-series';
+import { lasting, type Fault, type Findings } from '../../lib/findings';
+import { readGraph, readServices, tableOfSpans, type Figures, type Graph, type ServiceFigures } from '../../lib/spans';
 
 /** What the page shows. With a fault that goes on the figures are those since it began, beside those before. */
 export interface Overview {

@@ -9,15 +9,15 @@ import { clock, minute, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Alerts } from '../../components/alerts';
-import { isSlower } from '../../components/request-series';
+import { isSlower } from '../../lib/request-series';
 import { CloseIncident } from '../../components/close-incident';
-import { countedOf, findings, lasting, type Findings } from '../../components/findings';
+import { countedOf, findings, lasting, type Findings } from '../../lib/findings';
 import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
-import { proxyText, refusedCalls, troubleOf } from '../../components/proxies';
-import { condition } from '../../components/query-syntax';
+import { proxyText, refusedCalls, troubleOf } from '../../lib/proxies';
+import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { colourOf } from '../../components/services';
-import { callsOf, type ServiceFigures } from '../../components/spans';
+import { colourOf } from '../../lib/services';
+import { callsOf, type ServiceFigures } from '../../lib/spans';
 import { Line, Requests } from '../../components/sparkline';
 import {
   destination,

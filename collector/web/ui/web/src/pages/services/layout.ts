@@ -1,7 +1,7 @@
 // Where the map puts its nodes and streams. Columns and order come from dagre; the streams are drawn by our own measures.
 import { Graph, layout } from '@dagrejs/dagre';
-import { refusedIn } from '../../components/proxies';
-import type { Graph as Services } from '../../components/spans';
+import { refusedIn } from '../../lib/proxies';
+import type { Graph as Services } from '../../lib/spans';
 
 /** The drawing: as wide as the page of the design; a node is a stretch of line with its name on it. */
 export const WIDE = 1272;

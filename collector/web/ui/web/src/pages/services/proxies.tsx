@@ -4,10 +4,10 @@ import { count, duration, short } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { texts } from '../../frame/texts';
-import { proxyText, refusedIn } from '../../components/proxies';
-import { condition } from '../../components/query-syntax';
-import { colourOf } from '../../components/services';
-import type { Graph, ProxyFigures } from '../../components/spans';
+import { proxyText, refusedIn } from '../../lib/proxies';
+import { condition } from '../../lib/query-syntax';
+import { colourOf } from '../../lib/services';
+import type { Graph, ProxyFigures } from '../../lib/spans';
 
 const text = texts({
   en: {

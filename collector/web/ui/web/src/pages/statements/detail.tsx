@@ -5,7 +5,7 @@ import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
 import { took } from '../../components/finding-text';
-import { and } from '../../components/query-syntax';
+import { and } from '../../lib/query-syntax';
 import { ServiceLink } from '../../components/service-link';
 import { text } from './texts';
 

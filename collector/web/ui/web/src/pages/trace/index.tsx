@@ -9,15 +9,15 @@ import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Download } from '../../components/download';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { Colours, coloursAmong } from '../../components/services';
-import { readTrace, type Trace } from '../../components/spans';
-import { traceIdIn } from '../../components/trace-id';
+import { Colours, coloursAmong } from '../../lib/services';
+import { readTrace, type Trace } from '../../lib/spans';
+import { traceIdIn } from '../../lib/trace-id';
 import { Journey } from './journey';
 import { Logs } from './logs';
 import { isRepeat, repeatsIn, rowsOf } from './repeats';
 import { SpanDetail } from './span-detail';
 import { text } from './texts';
-import { refusalOfSpan, roleOf } from '../../components/proxies';
+import { refusalOfSpan, roleOf } from '../../lib/proxies';
 import {
   causeOf,
   httpStatusOf,
@@ -28,7 +28,7 @@ import {
   type Cause,
   type Node,
   type Tree,
-} from '../../components/tree';
+} from '../../lib/tree';
 import { useUsual } from './usual';
 import { Waterfall, type Zoom } from './waterfall';
 import './trace.css';

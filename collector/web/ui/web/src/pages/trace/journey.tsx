@@ -4,9 +4,9 @@ import { getJson, UNLIMITED } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
-import { proxyText, refusalOf } from '../../components/proxies';
+import { proxyText, refusalOf } from '../../lib/proxies';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { Colours } from '../../components/services';
+import { Colours } from '../../lib/services';
 import { text } from './texts';
 
 interface Step {

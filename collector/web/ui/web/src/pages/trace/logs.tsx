@@ -3,12 +3,12 @@ import { useContext } from 'preact/hooks';
 import type { Record_ } from '../../api/client';
 import { count } from '../../frame/figures';
 import { change, href } from '../../frame/router';
-import { sign } from '../../components/levels';
+import { sign } from '../../lib/levels';
 import { Message } from '../../components/message';
-import { roleOf } from '../../components/proxies';
-import { condition } from '../../components/query-syntax';
-import { Colours } from '../../components/services';
-import type { Span, Trace } from '../../components/spans';
+import { roleOf } from '../../lib/proxies';
+import { condition } from '../../lib/query-syntax';
+import { Colours } from '../../lib/services';
+import type { Span, Trace } from '../../lib/spans';
 import { text } from './texts';
 
 /** What is drawn here; more are read on the logs page. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Span } from '../../components/spans';
-import { treeOf, type Node } from '../../components/tree';
+import type { Span } from '../../lib/spans';
+import { treeOf, type Node } from '../../lib/tree';
 import { isRepeat, repeatsIn, rowsOf } from './repeats';
 
 const query = (table: string, id: number): Partial<Span> => ({

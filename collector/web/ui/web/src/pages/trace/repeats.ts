@@ -1,8 +1,8 @@
 // Folds sibling spans that do the same, such as the queries of a loop, into one row of the waterfall.
 //
 // Always true: a failed span is in no fold, and the selected span has a row of its own.
-import { statementOf, withoutValues } from '../../components/statement';
-import type { Node } from '../../components/tree';
+import { statementOf, withoutValues } from '../../lib/statement';
+import type { Node } from '../../lib/tree';
 
 const REPEATS_MIN = 5;
 

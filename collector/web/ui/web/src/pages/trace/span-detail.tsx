@@ -5,12 +5,12 @@ import { nanoseconds } from '../../frame/time';
 import { CopyText } from '../../components/copy-text';
 import { JsonTree, structureOf } from '../../components/json-tree';
 import { plain } from '../../components/message';
-import { condition, fieldName } from '../../components/query-syntax';
-import type { Trace } from '../../components/spans';
+import { condition, fieldName } from '../../lib/query-syntax';
+import type { Trace } from '../../lib/spans';
 import { StackTrace } from '../../components/stack-trace';
 import { recordsOf } from './logs';
 import { text } from './texts';
-import type { Node, Tree } from '../../components/tree';
+import type { Node, Tree } from '../../lib/tree';
 import { useUsual } from './usual';
 
 const shown = (value: unknown) => (typeof value === 'string' ? plain(value) : JSON.stringify(value));

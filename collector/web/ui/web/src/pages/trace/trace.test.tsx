@@ -1,10 +1,10 @@
 import { render, type ComponentChild } from 'preact';
 import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
-import type { Span, TraceSummary } from '../../components/spans';
+import type { Span, TraceSummary } from '../../lib/spans';
 import { Clocks, Finding } from '.';
 import { Logs, recordsOf } from './logs';
-import { causeOf, treeOf, type Node } from '../../components/tree';
+import { causeOf, treeOf, type Node } from '../../lib/tree';
 
 const span: Span = {
   time: '',

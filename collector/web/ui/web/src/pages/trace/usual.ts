@@ -1,6 +1,6 @@
 // What is usual for an operation: its median of the last day.
 import { useLoad } from '../../frame/load';
-import { readOperations } from '../../components/spans';
+import { readOperations } from '../../lib/spans';
 
 /** Fewer spans say nothing about what is usual. */
 const SPANS_LEAST = 5;

@@ -3,15 +3,15 @@
 // Dragging over the bars zooms in on that time.
 import { useCallback, useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
-import { memo } from '../../components/memo';
-import { refusalOfSpan, roleOf } from '../../components/proxies';
-import { isNarrow } from '../../components/narrow';
-import { useRows } from '../../components/rows';
-import { Colours } from '../../components/services';
-import { briefly, statementOf } from '../../components/statement';
+import { memo } from '../../lib/memo';
+import { refusalOfSpan, roleOf } from '../../lib/proxies';
+import { isNarrow } from '../../lib/narrow';
+import { useRows } from '../../lib/rows';
+import { Colours } from '../../lib/services';
+import { briefly, statementOf } from '../../lib/statement';
 import { isRepeat, type Repeat } from './repeats';
 import { text } from './texts';
-import { httpStatusOf, marks, nextTry, ownWork, type Node } from '../../components/tree';
+import { httpStatusOf, marks, nextTry, ownWork, type Node } from '../../lib/tree';
 
 /** The time that is drawn, in nanoseconds after the beginning of the trace. */
 export interface Zoom {

@@ -3,8 +3,8 @@ import { getJson, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
 import { bodyText } from '../../components/message';
-import { width, widthMs, type Bar } from '../../components/scale';
-import { tableOfSpans, type TraceSummary } from '../../components/spans';
+import { width, widthMs, type Bar } from '../../lib/scale';
+import { tableOfSpans, type TraceSummary } from '../../lib/spans';
 
 const CLOCK_MARGIN_MS = 600_000;
 

@@ -1,5 +1,5 @@
 // What to copy for each kind of sender. `«…»` marks what belongs to this server or to the reader's service; it is coloured.
-import type { Endpoints } from '../../components/endpoints';
+import type { Endpoints } from '../../lib/endpoints';
 
 export interface Sender {
   name: string;
