@@ -86,6 +86,7 @@ impl SegmentHeader {
     }
 
     /// For fuzzing: gives a page that may be a header the correct checksum.
+    #[cfg(any(test, feature = "fuzz"))]
     pub(crate) fn make_checksum_fit(page: &mut [u8]) {
         if let Some(used) = page.first_chunk_mut::<SEGMENT_HEADER_USED>() {
             let crc = crc32c(&used[..SEGMENT_HEADER_USED - 4]);
@@ -157,6 +158,7 @@ impl BatchHeader {
     }
 
     /// For fuzzing: gives bytes that may be a header the correct checksum.
+    #[cfg(any(test, feature = "fuzz"))]
     pub(crate) fn make_checksum_fit(bytes: &mut [u8]) {
         if let Some(used) = bytes.first_chunk_mut::<BATCH_HEADER_BYTES>() {
             let crc = crc32c(&used[..BATCH_HEADER_BYTES - 4]);

@@ -42,7 +42,7 @@ pub use recovery::{LostRange, Opened, Recovery, begin_at, copy, open};
 pub use settings::WalSettings;
 pub use writer::{Step, WalWriter};
 
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 
 /// Sequence number of an entry; the first is 1.

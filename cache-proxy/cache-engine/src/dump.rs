@@ -414,7 +414,7 @@ impl<'a> DumpReader<'a> {
 }
 
 /// For libFuzzer and the ordinary tests: no input causes a panic, and a decoded value can be encoded and decoded again.
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz(input: &[u8]) {
     let Some(value) = decode(input, 7) else { return };
     let written = encode(&value);

@@ -25,6 +25,7 @@ mod dump;
 mod encoding;
 mod engine;
 mod error;
+#[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
 mod glob;
 mod hash;
@@ -44,12 +45,15 @@ mod weight;
 pub use caller::{Caller, ClientId};
 pub use context::{Channel, Counts, EvictedWork, Namespace, PushMessage, Subscriptions, TrackingSettings};
 pub use defragment::{Defragmenter, Progress};
+#[cfg(any(test, feature = "fuzz"))]
 pub use dump::fuzz as fuzz_dump;
 pub use engine::{Discarded, Engine, HotKey, LONG_EFFORT, Ran, Replay, Restored};
 pub use error::CommandError;
+#[cfg(any(test, feature = "fuzz"))]
 pub use fuzz::fuzz_records;
 pub use glob::{check_pattern, matches as matches_pattern};
 pub use journal::record::record_of_whole_state;
 pub use memory::SharedMemory;
+#[cfg(any(test, feature = "fuzz"))]
 pub use saved::fuzz as fuzz_saved;
 pub use settings::{EngineSettings, NamespaceSettings};

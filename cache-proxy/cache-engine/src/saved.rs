@@ -108,7 +108,7 @@ pub(crate) fn decode(state: &[u8], seed: u64) -> Option<(Value, u64)> {
 }
 
 /// For libFuzzer and the ordinary tests: no input causes a panic, and a decoded state encodes to the same again.
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz(input: &[u8]) {
     let Some((value, expires_at)) = decode(input, 7) else { return };
     let written = encode(&value, expires_at);

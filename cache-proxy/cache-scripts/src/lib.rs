@@ -13,6 +13,7 @@
 
 mod arguments;
 mod error;
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod host;
 mod interpreter;

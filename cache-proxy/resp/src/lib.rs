@@ -9,6 +9,7 @@
 #![deny(clippy::indexing_slicing)]
 
 mod command;
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 pub mod limits;
 mod lower;

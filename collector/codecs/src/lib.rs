@@ -39,7 +39,7 @@ pub mod syslog;
 pub mod translation;
 pub mod zipkin;
 
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 
 pub use error::CodecError;

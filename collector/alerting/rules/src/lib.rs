@@ -27,7 +27,7 @@ mod rule_set;
 mod template;
 
 mod backtest;
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod limits;
 mod unit_test;

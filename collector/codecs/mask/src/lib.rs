@@ -27,6 +27,7 @@ mod slices;
 mod text;
 mod values;
 
+// Not behind the feature `fuzz`, because the tests of `codecs` use it. The linker leaves it out of the binary.
 #[doc(hidden)]
 pub mod fuzz;
 

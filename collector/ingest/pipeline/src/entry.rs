@@ -385,6 +385,7 @@ fn reason_of(code: u8) -> Option<RejectReason> {
 }
 
 /// For fuzzers: reads any bytes as an entry.
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_entry(bytes: &[u8]) {
     if let Ok((entry, request)) = IngestEntry::decode(bytes) {
         let mut again = entry.encode_header();

@@ -76,7 +76,7 @@ pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
 pub use writer::{ReadRequest, RecordReader, ReplayReport, StoreWriter};
 
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz {
     //! Entry points for fuzzers: any bytes are safe to read.
     pub use crate::entry::fuzz_entry;

@@ -18,6 +18,7 @@
 mod file;
 
 pub(crate) use file::RetriesFile;
+#[cfg(any(test, feature = "fuzz"))]
 pub use file::fuzz_retries;
 
 use crate::entry::{IngestEntry, entry_kind};

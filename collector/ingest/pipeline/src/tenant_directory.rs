@@ -201,6 +201,7 @@ fn built_in(name: &TenantName) -> Option<TenantId> {
 }
 
 /// For fuzzers: reads any bytes as a tenant directory.
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_tenant_directory(bytes: &[u8]) {
     if let Ok(names) = parse(bytes) {
         assert!(parse(&render(&names)).is_ok_and(|again| again == names), "a valid directory reads back");

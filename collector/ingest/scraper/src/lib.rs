@@ -18,7 +18,7 @@ mod config;
 mod connections;
 mod discovery;
 mod fetch;
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod limits;
 mod memory;

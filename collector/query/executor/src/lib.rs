@@ -22,6 +22,7 @@ mod export;
 mod fields;
 mod filter_fields;
 mod found_rows;
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod histogram;
 mod limits;

@@ -25,7 +25,7 @@ mod plan;
 mod label_steps;
 mod range_results;
 
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 pub mod limits;
 

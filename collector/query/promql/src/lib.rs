@@ -28,7 +28,7 @@ mod ranges;
 
 mod dates;
 mod frame;
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod histograms;
 mod limits;

@@ -16,7 +16,7 @@
 mod aggregation;
 mod error;
 mod field;
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod grammar;
 mod ip;

@@ -223,7 +223,7 @@ impl SideFile {
 }
 
 /// For fuzzers: reads any bytes as objects, with and without their frame.
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_objects(bytes: &[u8]) {
     drop((LogObject::decode(bytes), State::decode(bytes)));
     let plain = Bytes::copy_from_slice(bytes);

@@ -182,7 +182,7 @@ impl Document {
 }
 
 /// For fuzzers: reads any bytes as the version of a document.
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_document(bytes: &[u8]) {
     let content = frame::open(MAGIC, bytes).ok().and_then(|plain| content_of(&plain));
     assert!(content.is_none() || bytes.starts_with(&MAGIC), "only a document has content");

@@ -22,6 +22,7 @@
 pub mod expiry;
 mod external_delete;
 mod formats;
+// Not behind the feature `fuzz`, because the tests of `executor` use it. The linker leaves it out of the binary.
 pub mod fuzz;
 mod lifecycle;
 pub mod limits;

@@ -47,7 +47,7 @@ pub use table::counted::{OTHER, Overflow, WithHistory};
 pub use table::writers::TwoWriters;
 pub use timing::LateService;
 
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz {
     //! Entry points for fuzzers: any bytes are safe to read.
     pub use crate::snapshot::fuzz_snapshot;

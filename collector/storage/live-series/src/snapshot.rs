@@ -411,6 +411,7 @@ impl<'a> SnapshotReader<'a> {
 }
 
 /// For fuzzers: reads any bytes as a snapshot.
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_snapshot(bytes: &[u8]) {
     read_remote(bytes, &mut |id, proxy, _| crate::calls::Service::new(id, "".into(), proxy, 0).into());
     if let Ok(content) = read(bytes, 7, 1_000) {

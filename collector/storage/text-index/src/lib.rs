@@ -30,7 +30,7 @@ mod character;
 mod compose;
 mod error;
 mod fold;
-#[doc(hidden)]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod joined_shapes;
 mod letter_trigrams;

@@ -192,6 +192,7 @@ impl ShapeForms {
 }
 
 /// Makes the checksum of arbitrary bytes valid, for fuzzing.
+#[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn mend_checksum(bytes: &mut [u8]) {
     if let Some((head, packed)) = bytes.split_at_checked(HEADER_BYTES) {
         let sum = crc32c::crc32c_append(crc32c::crc32c(&head[..16]), packed);

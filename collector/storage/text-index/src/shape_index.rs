@@ -22,6 +22,7 @@ const WHAT: &str = "block of shapes";
 const WHAT_WORDS: &str = "block of words";
 
 /// Makes the checksums of arbitrary bytes valid, for fuzzing.
+#[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn mend_checksums(bytes: &mut [u8]) {
     layout::mend_checksums(bytes);
 }

@@ -196,6 +196,7 @@ fn checksum(bytes: &[u8]) -> u32 {
 }
 
 /// Makes the checksum of arbitrary bytes valid, for fuzzing.
+#[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn mend_checksum(bytes: &mut [u8]) {
     if bytes.len() >= HEADER_BYTES {
         let sum = checksum(bytes);

@@ -106,6 +106,7 @@ fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, KnownRequest)
 }
 
 /// For fuzzers: reads any bytes as the file.
+#[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_retries(bytes: &[u8]) {
     if let Ok(content) = parse(bytes) {
         assert_eq!(parse(&render(&content.0, &content.1)), Ok(content), "what was read is written and read alike");

@@ -19,6 +19,7 @@
 
 mod edit;
 mod error;
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod layout;
 pub mod limits;

@@ -145,6 +145,7 @@ impl Layout {
 }
 
 /// For fuzzing: makes all checksums valid that the head locates.
+#[cfg(any(test, feature = "fuzz"))]
 pub(super) fn mend_checksums(bytes: &mut [u8]) {
     let sum_of = |bytes: &[u8], offset: usize, length: usize| {
         bytes.get(offset..).and_then(|rest| rest.get(..length)).map(crc32c::crc32c)
