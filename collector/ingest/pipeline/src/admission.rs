@@ -1,6 +1,6 @@
 //! Turns a request into a durable entry: validate it, reserve memory, check the quota, mask, append, answer.
 
-mod mask;
+mod masking;
 mod message;
 
 use crate::decoding::json_growth_bytes;
@@ -31,7 +31,7 @@ use codecs::otlp::records::{RecordLimits, Validation};
 use codecs::remote_write::v2;
 use live_series::LiveSeries;
 use log_parser::Bounds;
-use mask::{Applied, ValidatedRequest};
+use masking::{Applied, ValidatedRequest};
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};

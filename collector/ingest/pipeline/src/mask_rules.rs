@@ -1,4 +1,4 @@
-//! The operator's rules for masking secrets and dropping records. `admission/mask.rs` applies them.
+//! The operator's rules for masking secrets and dropping records. `admission/masking.rs` applies them.
 
 use basics::{TenantName, Timestamp};
 use filter::{CompiledFilter, QueryError};
