@@ -1,7 +1,7 @@
 //! `cargo xtask bench`: builds the release binary and the benchmarks, and runs one.
 
-use crate::builds::Profile;
 use crate::failure::Failure;
+use crate::profile::Profile;
 use crate::{ready, stage};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.

@@ -8,42 +8,13 @@
 //! Start at [`Builds::new`].
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
+use crate::profile::{Profile, dev_features, kafka_mark};
 use crate::ready::{self, Installer, Need};
 use crate::suites::{Form, Programs, Step, Suite};
 use crate::{files, stage};
-
-/// A profile of cargo.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Profile {
-    Dev,
-    Release,
-}
-
-impl Profile {
-    /// The path of `outrigger` in this profile.
-    pub(crate) fn binary(self) -> PathBuf {
-        let folder = match self {
-            Profile::Dev => "debug",
-            Profile::Release => "release",
-        };
-        stage::target_folder().join(folder).join("outrigger")
-    }
-}
-
-/// Builds the binary of `cargo run --release`, and returns its path.
-pub(crate) fn build_release_binary() -> Result<PathBuf, Failure> {
-    stage::run(&mut stage::cargo(&["build", "--locked", "--release"]))?;
-    Ok(Profile::Release.binary())
-}
-
-/// The features of the dev build in this target folder.
-pub(crate) fn dev_features() -> &'static str {
-    if kafka_mark().exists() { "suites,kafka" } else { "suites" }
-}
 
 /// Gives the dev build of this target folder the feature `kafka`, if one of these suites needs it and can run.
 ///
@@ -134,8 +105,4 @@ impl Builds {
         }
         Ok(())
     }
-}
-
-fn kafka_mark() -> PathBuf {
-    stage::target_folder().join("debug/with-kafka")
 }

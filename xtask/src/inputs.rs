@@ -36,6 +36,7 @@ const BUILD_FILES: &[&str] = &[
     ".config/nextest.toml",
     "tests/real-input/debian.sh",
     "xtask/src/builds.rs",
+    "xtask/src/profile.rs",
     "xtask/src/ready.rs",
     "xtask/src/runner.rs",
 ];

@@ -1,7 +1,7 @@
 //! `cargo xtask judge`: programs and tests that others wrote for Redis, run against the cache.
 
 use crate::failure::Failure;
-use crate::{builds, ready, stage};
+use crate::{profile, ready, stage};
 
 /// Runs the judge of the cache, which reads the arguments. Builds the binary unless they name one.
 pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
@@ -11,7 +11,7 @@ pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
     let mut judge = stage::program("python3", &["tests/real-input/cache/judge.py"]);
     if !arguments.iter().any(|word| word.starts_with("--binary") || word == "--help") {
         ready::require("redis")?;
-        judge.arg("--binary").arg(builds::build_release_binary()?);
+        judge.arg("--binary").arg(profile::build_release_binary()?);
     }
     stage::run(ready::add_unpacked_programs(&mut judge).args(arguments))
 }

@@ -14,6 +14,7 @@ mod inputs;
 mod judging;
 mod page;
 mod passes;
+mod profile;
 mod ready;
 mod release;
 mod runner;
@@ -81,7 +82,7 @@ fn main() -> ExitCode {
         Task::Judge(Forwarded { arguments }) => judging::judge(&arguments),
         Task::Pictures => page::pictures(),
         Task::Fuzz(request) => fuzzing::run(&request),
-        Task::Release(request) => release::run(&request),
+        Task::Release(request) => release::run(&request, test_command::require_every_pass),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -7,8 +7,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::builds::{self, Profile};
 use crate::failure::Failure;
+use crate::profile::{self, Profile};
 use crate::{ready, stage};
 
 /// The sources, from the repository's folder.
@@ -46,7 +46,7 @@ pub(crate) fn check() -> Result<(), Failure> {
 pub(crate) fn pictures() -> Result<(), Failure> {
     ready::require("browser")?;
     let mut command = stage::cargo(&["test", "--locked", "--workspace", "--test", "e2e", "--", "page::"]);
-    ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", builds::build_release_binary()?);
+    ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", profile::build_release_binary()?);
     stage::run(command.env("OUTRIGGER_PICTURES", crate::repository().join(PICTURES)))
 }
 

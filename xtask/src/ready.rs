@@ -196,12 +196,6 @@ pub(crate) fn nextest() -> Result<PathBuf, Failure> {
     release::install_nextest()
 }
 
-/// Where the suites install their programs.
-pub(crate) fn real_input_folder() -> PathBuf {
-    let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
-    given.unwrap_or_else(|| crate::repository().join("target/real-input"))
-}
-
 /// Lets a command find the unpacked programs and their libraries, after those of the system, and the test data.
 pub(crate) fn add_unpacked_programs(command: &mut Command) -> &mut Command {
     let root = unpacked_folder();
@@ -217,7 +211,7 @@ pub(crate) fn add_unpacked_programs(command: &mut Command) -> &mut Command {
 }
 
 fn unpacked_folder() -> PathBuf {
-    real_input_folder().join("debian")
+    stage::real_input_folder().join("debian")
 }
 
 impl TestData {

@@ -27,7 +27,7 @@ mod tools;
 use std::path::{Path, PathBuf};
 
 use crate::failure::Failure;
-use crate::{files, stage, test_command};
+use crate::{files, stage};
 use architecture::Architecture;
 use checkout::Checkout;
 use request::ReleaseTask;
@@ -58,11 +58,13 @@ struct Program {
 }
 
 /// Makes a release, or runs one of the subcommands.
-pub(crate) fn run(request: &Request) -> Result<(), Failure> {
+///
+/// `require_every_pass` fails unless every suite has passed on the present files.
+pub(crate) fn run(request: &Request, require_every_pass: fn() -> Result<(), Failure>) -> Result<(), Failure> {
     match &request.task {
         Some(ReleaseTask::Prove(request)) => prove::run(request),
         Some(ReleaseTask::Manifests) => manifests::write(),
-        None => release(request),
+        None => release(request, require_every_pass),
     }
 }
 
@@ -119,13 +121,13 @@ pub(crate) fn install_zig() -> Result<(), Failure> {
     Tools::new()?.zig().map(drop)
 }
 
-fn release(request: &Request) -> Result<(), Failure> {
+fn release(request: &Request, require_every_pass: fn() -> Result<(), Failure>) -> Result<(), Failure> {
     let checkout = Checkout::read(crate::repository())?;
     if !request.allows_changes {
         checkout.require_clean()?;
     }
     if !request.allows_untested {
-        test_command::require_every_pass()?;
+        require_every_pass()?;
     }
     let tools = Tools::new()?;
     let version = request.version.as_ref().unwrap_or(&checkout.version);

@@ -69,6 +69,12 @@ pub(crate) fn succeeds(command: &mut Command) -> bool {
     command.stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
 }
 
+/// Where the suites install their programs.
+pub(crate) fn real_input_folder() -> PathBuf {
+    let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
+    given.unwrap_or_else(|| crate::repository().join("target/real-input"))
+}
+
 /// The folder cargo builds into. Cargo is asked once, because its configuration files can move the folder.
 pub(crate) fn target_folder() -> PathBuf {
     static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {

@@ -9,8 +9,8 @@ mod needs;
 
 use std::time::Duration;
 
-use crate::builds::{self, Profile};
 use crate::failure::Failure;
+use crate::profile::{self, Profile};
 use crate::ready::{LABELLED_INCIDENTS, Need, PROMQL_SCRIPTS};
 use crate::{book, page, release, stage, tidy};
 use needs::*;
@@ -522,7 +522,7 @@ fn format() -> Result<(), Failure> {
 fn clippy() -> Result<(), Failure> {
     require_component("clippy", "clippy")?;
     let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--keep-going"]);
-    command.args(["--features", builds::dev_features()]);
+    command.args(["--features", profile::dev_features()]);
     stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
 }
 

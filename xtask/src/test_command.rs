@@ -21,6 +21,7 @@ use crate::builds::{self, Builds};
 use crate::failure::Failure;
 use crate::inputs::Sources;
 use crate::passes::{Fingerprint, Passes};
+use crate::profile::dev_features;
 use crate::ready::{self, Installer};
 use crate::runner::{self, Runner, Tally};
 use crate::suites::{Form, SUITES, Suite};
@@ -47,7 +48,7 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     let affected = change::affected_suites(request, &sources)?;
     let mut installer = Installer::default();
     builds::choose_features(&[chosen.as_slice(), &affected].concat(), &mut installer)?;
-    let passes = Passes::new(&sources, builds::dev_features())?;
+    let passes = Passes::new(&sources, dev_features())?;
     let mut report = Report::new(request.form());
     let mut jobs = Vec::new();
     for suite in chosen {
@@ -89,7 +90,7 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
 /// Fails unless every suite has passed on the present files. A release calls it.
 pub(crate) fn require_every_pass() -> Result<(), Failure> {
     let sources = Sources::new(Tree::read(&crate::repository())?);
-    let passes = Passes::new(&sources, builds::dev_features())?;
+    let passes = Passes::new(&sources, dev_features())?;
     let mut unproven = Vec::new();
     for suite in SUITES {
         if Fingerprint::new(&passes, suite).earlier_pass().is_none() {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::architecture::Architecture;
 use super::pins::{Pin, Pins};
 use crate::failure::Failure;
-use crate::{files, ready, stage};
+use crate::{files, stage};
 
 /// Mirrors of Debian, separated by spaces, to use instead of those that apt is set up with.
 const MIRRORS_VARIABLE: &str = "OUTRIGGER_DEBIAN_MIRRORS";
@@ -65,17 +65,17 @@ impl Tools {
 
     /// Returns the folder with `mdbook` and `lychee`.
     pub(super) fn book(&self) -> Result<PathBuf, Failure> {
-        Ok(self.conda(&ready::real_input_folder().join("book"), &["mdbook", "lychee"])?.join("bin"))
+        Ok(self.conda(&stage::real_input_folder().join("book"), &["mdbook", "lychee"])?.join("bin"))
     }
 
     /// Returns the program cargo-deny.
     pub(super) fn deny(&self) -> Result<PathBuf, Failure> {
-        Ok(self.conda(&ready::real_input_folder().join("deny"), &["cargo-deny"])?.join("bin/cargo-deny"))
+        Ok(self.conda(&stage::real_input_folder().join("deny"), &["cargo-deny"])?.join("bin/cargo-deny"))
     }
 
     /// Returns the program cargo-nextest.
     pub(super) fn nextest(&self) -> Result<PathBuf, Failure> {
-        Ok(self.conda(&ready::real_input_folder().join("nextest"), &["cargo-nextest"])?.join("bin/cargo-nextest"))
+        Ok(self.conda(&stage::real_input_folder().join("nextest"), &["cargo-nextest"])?.join("bin/cargo-nextest"))
     }
 
     /// Returns a root with the loader and the libraries of the oldest supported glibc.
@@ -118,7 +118,7 @@ impl Tools {
 
 /// Lies beside the tests' other outside programs, because the tests use it too.
 pub(super) fn checkers_folder() -> PathBuf {
-    ready::real_input_folder().join("packaging")
+    stage::real_input_folder().join("packaging")
 }
 
 /// The mirrors of Debian and of its security updates.
