@@ -1,13 +1,13 @@
 //! The two builds that all tests run from: dev with every feature, and release.
 //!
 //! Always true:
-//! - each build is one call of cargo, and both have ended before the first test starts;
+//! - both builds have ended before the first test starts;
 //! - the release binary is that of `cargo run --release`, so neither command rebuilds what the other has built;
 //! - a target folder has one variant of the dev build. It lacks Kafka until a suite first needs it, and then keeps it.
 //!
 //! Start at [`Builds::new`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
@@ -54,8 +54,8 @@ pub(crate) struct Builds {
     pub(crate) programs: BTreeSet<Programs>,
     has_dev_binary: bool,
     has_release_binary: bool,
-    /// The crates whose unit tests are part of the release build.
-    pub(crate) optimised_crates: BTreeSet<String>,
+    /// The crates whose unit tests are part of the release build, by the name of the suite that runs them.
+    pub(crate) optimised_crates: BTreeMap<&'static str, BTreeSet<String>>,
 }
 
 impl Builds {
@@ -69,11 +69,16 @@ impl Builds {
                 builds.has_release_binary |= selection.binary == Some(Profile::Release);
                 builds.programs.insert(selection.programs);
                 if selection.programs == Programs::Optimised {
-                    builds.optimised_crates.extend(sources.crates_with_unit_tests(suite));
+                    builds.optimised_crates.insert(suite.name, sources.crates_with_unit_tests(suite));
                 }
             }
         }
         builds
+    }
+
+    /// The crates whose unit tests any suite runs from the release build.
+    pub(crate) fn all_optimised_crates(&self) -> BTreeSet<String> {
+        self.optimised_crates.values().flatten().cloned().collect()
     }
 
     /// The arguments of each call of cargo.
@@ -89,7 +94,7 @@ impl Builds {
             commands.push(dev);
         }
         if !self.optimised_crates.is_empty() {
-            let mut release = program_arguments(Programs::Optimised, &self.optimised_crates);
+            let mut release = program_arguments(Programs::Optimised, &self.all_optimised_crates());
             release.push("--bin=outrigger".to_string());
             commands.push(release);
         } else if self.has_release_binary {

@@ -17,7 +17,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::ready::Need;
-use crate::suites::{Form, PROOFS, Step, Suite};
+use crate::suites::{DURABLE_CRATES, Form, PROOFS, PROPERTIES, Step, Suite};
 use crate::tidy::{DependencyKind, Member, RustFile, Tree};
 
 /// The crate of the end-to-end tests.
@@ -145,9 +145,9 @@ impl Sources {
     /// The Rust files that declare a module of this suite, or have tests that it runs with more cases.
     fn test_files(&self, suite: &Suite) -> impl Iterator<Item = &RustFile> {
         let declaration = format!("mod {}", suite.module());
-        let is_proofs = suite.name == PROOFS;
+        let name = suite.name;
         self.rust_files.values().filter(move |file| {
-            file.is_test && (!file.lines_with(&declaration).is_empty() || (is_proofs && has_costly_cases(file)))
+            file.is_test && (!file.lines_with(&declaration).is_empty() || runs_costly_cases(name, file))
         })
     }
 
@@ -305,6 +305,12 @@ impl Sources {
         let inner: Vec<String> = inner.map(|other| format!("{}/", other.folder)).collect();
         self.below(&prefix).filter(move |path| !inner.iter().any(|folder| path.starts_with(folder)))
     }
+}
+
+/// Tells whether a file has costly cases, and this suite is the one that tries all of them.
+fn runs_costly_cases(suite: &str, file: &RustFile) -> bool {
+    let owner = if DURABLE_CRATES.contains(&file.crate_name.as_str()) { PROOFS } else { PROPERTIES };
+    suite == owner && has_costly_cases(file)
 }
 
 /// Tells whether a file has tests that try only a fraction of their cases without optimisation.

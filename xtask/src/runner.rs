@@ -8,7 +8,7 @@
 
 mod tally;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -32,7 +32,7 @@ const PROXY_VARIABLES: [&str; 8] =
 #[derive(Default)]
 pub(crate) struct Runner {
     nextest: Option<PathBuf>,
-    optimised_crates: BTreeSet<String>,
+    optimised_crates: BTreeMap<&'static str, BTreeSet<String>>,
     /// Only the tests whose path contains one of these run. Without any, all do, and the checks too.
     filter: Vec<String>,
 }
@@ -48,7 +48,7 @@ impl Runner {
         for &programs in &builds.programs {
             let mut list = files::program(nextest);
             list.args(["nextest", "list", "--locked", "--list-type=binaries-only", "--message-format=json"]);
-            list.args(builds::program_arguments(programs, &runner.optimised_crates));
+            list.args(builds::program_arguments(programs, &builds.all_optimised_crates()));
             files::write(&program_list(programs), &files::output(&mut list)?)?;
         }
         Ok(runner)
@@ -96,9 +96,13 @@ impl Runner {
         tally
     }
 
+    fn optimised_crates(&self, suite: &Suite) -> BTreeSet<String> {
+        self.optimised_crates.get(suite.name).cloned().unwrap_or_default()
+    }
+
     fn run_libtest(&self, suite: &Suite, selection: &Selection, form: Form, tally: &mut Tally) -> Result<(), Failure> {
         let mut command = stage::cargo(&["test", "--locked", "--no-fail-fast"]);
-        command.args(builds::program_arguments(selection.programs, &self.optimised_crates));
+        command.args(builds::program_arguments(selection.programs, &self.optimised_crates(suite)));
         command.arg("--").args(selection.filter(suite, &self.filter));
         set_environment(&mut command, selection, form, "RUST_TEST_THREADS");
         stage::run_reading(&mut command, &mut |line| {
@@ -127,6 +131,12 @@ impl Runner {
         command.arg(format!("--tool-config-file=xtask:{}", config.display()));
         command.arg("--cargo-metadata").arg(run_folder().join("metadata.json"));
         command.arg("--binaries-metadata").arg(program_list(selection.programs));
+        if selection.programs == Programs::Optimised {
+            // The list also has the programs of other suites, whose default tests would run twice.
+            for name in self.optimised_crates(suite) {
+                command.arg(format!("--filterset=package(={name})"));
+            }
+        }
         command.arg("--").args(selection.filter(suite, &self.filter));
         set_environment(&mut command, selection, form, "NEXTEST_TEST_THREADS");
         // Otherwise nextest starts itself once more for each test, which takes longer than most tests do.

@@ -19,8 +19,13 @@ use needs::*;
 pub(crate) const SUITE_PREFIX: &str = "suite_";
 /// The suite that runs when none is named.
 pub(crate) const DEFAULT: &str = "default";
-/// The suite that also tries all cases of the costly property tests.
+/// The suite that runs the optimised tests of the crates that write to disk.
 pub(crate) const PROOFS: &str = "proofs";
+/// The suite that runs the optimised tests of the other crates.
+pub(crate) const PROPERTIES: &str = "properties";
+/// The crates whose costly cases belong to [`PROOFS`]. Those of any other crate belong to [`PROPERTIES`].
+pub(crate) const DURABLE_CRATES: &[&str] =
+    &["wal", "engine", "record-store", "metric-store", "pipeline", "collector", "cache-engine", "queue-engine"];
 
 /// A named group of tests and checks.
 pub(crate) struct Suite {
@@ -29,7 +34,7 @@ pub(crate) struct Suite {
     pub(crate) tier: Tier,
     /// The time that its short form may take on two idle cores, after the builds.
     pub(crate) budget: Duration,
-    /// The time that its needs take to install on a new machine.
+    /// The time that its needs take to install on a new machine, and its optimised test programs to compile.
     pub(crate) installation: Duration,
     pub(crate) load: Load,
     /// The crates that it is about. A change close to them in the crate graph calls for this suite before others.
@@ -116,6 +121,8 @@ const E2E: Selection = Selection {
 const E2E_WITH_DEV_BINARY: Selection = Selection { binary: Some(Profile::Dev), ..E2E };
 const UNITS: Selection = Selection { programs: Programs::All, binary: None, ..E2E };
 const OPTIMISED_UNITS: Selection = Selection { programs: Programs::Optimised, ..UNITS };
+/// In an optimised build, the default tests try all their random cases.
+const UNITS_WITH_ALL_CASES: Selection = Selection { has_default_tests: true, ..OPTIMISED_UNITS };
 
 /// The values that most suites share.
 const USUAL: Suite = Suite {
@@ -142,11 +149,11 @@ const fn at_once(count: usize, selection: Selection) -> Step {
 pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: PROOFS,
-        summary: "crash proofs, long proofs, and property tests with all their cases",
+        summary: "crash proofs, and the long tests of the crates that write to disk",
         tier: Tier::Durability,
-        budget: seconds(480),
-        // In an optimised build, the default tests try all their random cases.
-        steps: &[Step::Tests(Selection { has_default_tests: true, ..OPTIMISED_UNITS }), Step::Tests(E2E)],
+        budget: seconds(260),
+        subjects: DURABLE_CRATES,
+        steps: &[Step::Tests(UNITS_WITH_ALL_CASES), Step::Tests(E2E)],
         ..USUAL
     },
     Suite {
@@ -195,10 +202,19 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: PROPERTIES,
+        summary: "long tests of codecs, queries and findings, and their property tests with all cases",
+        budget: seconds(220),
+        installation: seconds(420),
+        subjects: &["codecs", "text-index", "filter", "executor", "insights"],
+        steps: &[Step::Tests(UNITS_WITH_ALL_CASES), Step::Tests(E2E)],
+        ..USUAL
+    },
+    Suite {
         name: "limits",
         summary: "limits on time, memory and stack; one test at a time",
         budget: seconds(260),
-        installation: seconds(10),
+        installation: seconds(300),
         subjects: &["service", "allocator", "receivers", "scheduler", "cache-proxy"],
         needs: &[LINUX, PYTHON, REDIS],
         steps: &[at_once(1, OPTIMISED_UNITS), at_once(1, E2E)],

@@ -64,20 +64,20 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
         candidates.extend(admit(suite, request, &passes, &mut report)?);
     }
 
-    if !request.is_build_only {
-        jobs = install(jobs, request.form(), &mut installer, &mut report);
-    }
-    let suites: Vec<&Suite> = jobs.iter().chain(&candidates).map(|job| job.suite).collect();
-    let builds = Builds::new(&suites, &sources);
-    builds.run()?;
     if request.is_build_only {
-        return Ok(());
+        jobs.extend(candidates);
+        return build(&jobs, &sources).map(drop);
     }
-    // The builds vary most between machines, so the time for further suites is known only now.
-    let time_left = request.time_limit().map(|limit| limit.saturating_sub(started.elapsed()));
-    let further = choose_further(&jobs, candidates, time_left, &mut report);
-    jobs.extend(install(further, request.form(), &mut installer, &mut report));
+    jobs = install(jobs, request.form(), &mut installer, &mut report);
+    if let Some(limit) = request.time_limit() {
+        // The builds vary most between machines, so the time for further suites is known only after them.
+        // The test programs of a candidate are compiled only if it is chosen.
+        build(&jobs, &sources)?;
+        candidates = choose_further(&jobs, candidates, limit.saturating_sub(started.elapsed()), &mut report);
+    }
+    jobs.extend(install(candidates, request.form(), &mut installer, &mut report));
     jobs.sort_by_key(|job| job.suite.position());
+    let builds = build(&jobs, &sources)?;
     let runner = Runner::new(&builds, &request.filter)?;
     report.preparation = started.elapsed();
 
@@ -148,9 +148,15 @@ fn install(jobs: Vec<Job>, form: Form, installer: &mut Installer, report: &mut R
     installed
 }
 
+fn build(jobs: &[Job], sources: &Sources) -> Result<Builds, Failure> {
+    let suites: Vec<&Suite> = jobs.iter().map(|job| job.suite).collect();
+    let builds = Builds::new(&suites, sources);
+    builds.run()?;
+    Ok(builds)
+}
+
 /// Returns the candidates that fit the time, and reports the others as left to `--all`.
-fn choose_further(jobs: &[Job], candidates: Vec<Job>, time_left: Option<Duration>, report: &mut Report) -> Vec<Job> {
-    let Some(time_left) = time_left else { return candidates };
+fn choose_further(jobs: &[Job], candidates: Vec<Job>, time_left: Duration, report: &mut Report) -> Vec<Job> {
     let required: Vec<&Suite> = jobs.iter().map(|job| job.suite).collect();
     let ranked: Vec<&Suite> = candidates.iter().map(|job| job.suite).collect();
     let fitting = schedule::fitting(&required, &ranked, time_left, runner::core_count());

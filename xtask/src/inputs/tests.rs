@@ -11,6 +11,8 @@ const FILES: &[(&str, &str)] = &[
     ("base/wal/src/tests.rs", "mod suite_proofs {}"),
     ("resp/Cargo.toml", "package.name = 'resp'\ndependencies.wal.workspace = true"),
     ("resp/src/lib.rs", "const ERROR: &str = \"see docs/guide.md\";"),
+    ("resp/src/tests.rs", "fn a() { costly_cases(9) }"),
+    ("base/wal/src/log/tests.rs", "fn a() { costly_cases(9) }"),
     ("cache-proxy/Cargo.toml", "package.name = 'cache-proxy'\ndev-dependencies.unused.workspace = true"),
     ("unused/Cargo.toml", "package.name = 'unused'"),
     ("outrigger/Cargo.toml", "package.name = 'outrigger'\ndependencies.resp.workspace = true"),
@@ -76,6 +78,13 @@ fn a_suite_depends_on_the_files_that_its_tests_and_scripts_name() {
     check("redis", "tests/real-input/mesh/envoy.yaml", None);
     check("redis", "docs/built-in.md", Some(1));
     check("redis", "docs/guide.md", None);
+}
+
+#[test]
+fn the_costly_cases_of_a_crate_run_in_exactly_one_suite() {
+    for (suite, crate_name) in [(PROOFS, "wal"), (PROPERTIES, "resp")] {
+        assert_eq!(sources().crates_with_unit_tests(named(suite).unwrap()), BTreeSet::from([crate_name.to_string()]));
+    }
 }
 
 #[test]
