@@ -7,12 +7,14 @@
 
 mod code_words;
 mod confined;
+mod cycles;
 mod files;
 mod groups;
 mod manifest;
 mod manifests;
 mod public_text;
 mod rust_source;
+mod statements;
 mod tree;
 
 use std::fmt;
@@ -65,6 +67,7 @@ const RULES: &[Rule] = &[
     Rule { name: "forbidden dependencies are absent", check: groups::absences },
     Rule { name: "crates without I/O are plain synchronous Rust", check: groups::synchronous },
     Rule { name: "the crates of web/ stay small", check: groups::web_crates_are_small },
+    Rule { name: "modules form no large cycle", check: cycles::no_large_cycles },
     Rule { name: "large outside crates stay in their places", check: confined::in_their_places },
     Rule { name: "a crate is named after its folder", check: manifests::names },
     Rule { name: "versions and features live in the root", check: manifests::versions },
@@ -76,6 +79,7 @@ const RULES: &[Rule] = &[
     Rule { name: "file names are descriptive", check: files::names },
     Rule { name: "tests are not below the code", check: files::tests_apart },
     Rule { name: "results are not thrown away", check: code_words::no_let_underscore },
+    Rule { name: "one statement does one thing", check: statements::no_packed_statements },
     Rule { name: "no test is switched off", check: code_words::no_ignored_tests },
     Rule { name: "every channel is bounded", check: code_words::bounded_channels },
     Rule { name: "time, threads and environment are handed in", check: code_words::handed_in },

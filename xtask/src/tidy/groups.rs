@@ -326,3 +326,8 @@ pub(super) fn synchronous(tree: &Tree) -> Vec<Finding> {
     }
     findings
 }
+
+/// Tells whether a crate serves only tests, benchmarks or builds.
+pub(super) fn is_tooling(name: &str) -> bool {
+    CRATES.iter().any(|placement| placement.name == name && placement.group == Group::Tooling)
+}

@@ -47,13 +47,12 @@ impl RustFile {
 
 /// Tells whether `phrase` stands in `line` with no letter, digit or underscore going on at either end.
 pub(crate) fn has_phrase(line: &str, phrase: &str) -> bool {
-    let goes_on = |c: char| c.is_alphanumeric() || c == '_';
-    let first_is_word = phrase.starts_with(goes_on);
-    let last_is_word = phrase.ends_with(goes_on);
+    let first_is_word = phrase.starts_with(is_name_character);
+    let last_is_word = phrase.ends_with(is_name_character);
     line.match_indices(phrase).any(|(at, found)| {
         let (before, rest) = line.split_at(at);
         let after = rest.strip_prefix(found).unwrap_or_default();
-        !(first_is_word && before.ends_with(goes_on) || last_is_word && after.starts_with(goes_on))
+        !(first_is_word && before.ends_with(is_name_character) || last_is_word && after.starts_with(is_name_character))
     })
 }
 
@@ -193,4 +192,44 @@ fn raw_string_length(rest: &[char]) -> usize {
         at += 1;
     }
     rest.len()
+}
+
+/// The length of the code before the first of `ends` outside brackets, or before a closing bracket without a partner.
+pub(crate) fn length_until(code: &str, ends: &[u8]) -> usize {
+    let mut depth = 0_usize;
+    for (index, byte) in code.bytes().enumerate() {
+        match byte {
+            _ if depth == 0 && ends.contains(&byte) => return index,
+            b'(' | b'[' | b'{' => depth += 1,
+            b')' | b']' | b'}' if depth == 0 => return index,
+            b')' | b']' | b'}' => depth -= 1,
+            _ => {}
+        }
+    }
+    code.len()
+}
+
+/// Splits code that begins just after an opening bracket into the trimmed items of its list, and the code after the list.
+pub(crate) fn split_list(mut code: &str) -> (Vec<&str>, &str) {
+    let mut items = Vec::new();
+    loop {
+        let (item, rest) = code.split_at(length_until(code, b","));
+        if !item.trim().is_empty() {
+            items.push(item.trim());
+        }
+        code = rest.get(1..).unwrap_or_default();
+        if !rest.starts_with(',') {
+            return (items, code);
+        }
+    }
+}
+
+/// Tells whether a character can be part of an identifier.
+pub(crate) fn is_name_character(character: char) -> bool {
+    character.is_alphanumeric() || character == '_'
+}
+
+/// Splits code into the identifier that it begins with, which may be empty, and the rest.
+pub(crate) fn split_name(code: &str) -> (&str, &str) {
+    code.split_at(code.find(|character| !is_name_character(character)).unwrap_or(code.len()))
 }

@@ -14,8 +14,10 @@ enum Plant {
     Swap(&'static str, &'static str, &'static str),
     /// A file with this many lines.
     Lines(&'static str, usize),
+    /// This many modules in a folder, each of which imports the next.
+    Cycle(&'static str, usize),
 }
-use Plant::{Append, File, Lines, Swap};
+use Plant::{Append, Cycle, File, Lines, Swap};
 
 const ROOT: &str = r#"[workspace]
 default-members = ["outrigger"]
@@ -306,6 +308,8 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         ".cargo/config.toml",
     ),
     ("the crates of web/ stay small", Lines("collector/web/api/src/all.rs", 9_000), "collector/web/api/Cargo.toml"),
+    ("modules form no large cycle", Cycle("base/wal/src", 5), "base/wal/Cargo.toml"),
+    ("one statement does one thing", Append("base/wal/src/log.rs", "let (a, b) = (1, 2);"), "base/wal/src/log.rs"),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
     ("file names are descriptive", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
@@ -410,6 +414,12 @@ fn plant(plant: &Plant) -> Tree {
             assert!(tree.text(path).contains(from), "{path} holds {from:?}");
             let text = tree.text(path).replacen(from, to, 1);
             tree.files.insert(path.to_string(), text);
+        }
+        Cycle(folder, count) => {
+            for index in 0..count {
+                let text = format!("//! A module.\nuse crate::m{}::Item;\n", (index + 1) % count);
+                tree.files.insert(format!("{folder}/m{index}.rs"), text);
+            }
         }
         Lines(path, count) => {
             tree.files.insert(path.to_string(), "//! Long.\n".repeat(count));
