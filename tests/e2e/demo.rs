@@ -148,7 +148,7 @@ fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
     assert!(printed.contains(&format!("; the server refused {rejected} spans and 0 log records")), "{printed}");
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

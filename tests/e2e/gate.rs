@@ -161,7 +161,7 @@ mod suite_sdks {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

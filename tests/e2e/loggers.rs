@@ -107,7 +107,7 @@ fn check_results(process: &OutriggerProcess) {
     assert_eq!(found("service=kubernetes-events level:warn Back-off").as_array().unwrap().len(), ROUNDS);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

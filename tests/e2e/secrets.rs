@@ -188,7 +188,7 @@ fn a_field_is_masked_although_a_protocol_has_flattened_it() {
     assert!(!records.contains(MARKER) && !trace.contains(MARKER), "{records}\n{trace}");
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

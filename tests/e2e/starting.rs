@@ -238,7 +238,7 @@ fn a_data_directory_with_a_log_for_each_signal_is_refused_and_left_untouched() {
     assert_eq!(elsewhere.status.code(), Some(64), "a check of the wrong directory does not pass");
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     /// This suite runs the binary of `cargo run --release`, which has no Kafka client.

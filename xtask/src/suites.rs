@@ -206,7 +206,7 @@ pub(crate) const SUITES: &[Suite] = &[
         summary: "long tests of codecs, queries and findings, and their property tests with all cases",
         budget: seconds(220),
         installation: seconds(420),
-        subjects: &["codecs", "text-index", "filter", "executor", "insights"],
+        subjects: &["codecs", "mask", "text-index", "filter", "executor", "insights", "findings", "gate", "names"],
         steps: &[Step::Tests(UNITS_WITH_ALL_CASES), Step::Tests(E2E)],
         ..USUAL
     },

@@ -1,4 +1,4 @@
-//! How many random cases a property test tries: few in the default tests, all in the suite `proofs`, many in a soak.
+//! How many random cases a property test tries: few in the default tests, all in an optimised build, many in a soak.
 //!
 //! The test command draws the same cases in each run (`PROPTEST_RNG_SEED`), so that what passed once does not fail for
 //! another change; the soak draws others each time, and more of them ([`ROUNDS`]). `PROPTEST_CASES` would give every
@@ -17,7 +17,7 @@ const UNOPTIMISED_STEP: usize = 7;
 
 /// Scales the number of cases of a costly test: `count` in an optimised build, and a fraction of it in the default tests.
 ///
-/// The suite `proofs` runs the optimised tests of every crate that calls it.
+/// The suite `proofs` or `properties` runs the optimised tests of every crate that calls it.
 pub fn scaled(count: u32) -> u32 {
     if cfg!(debug_assertions) { count.div_ceil(UNOPTIMISED_DIVISOR) } else { count }
 }

@@ -457,7 +457,7 @@ fn names_and_ids_that_resemble_secrets_are_left_alone() {
     ]);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -117,7 +117,7 @@ fn a_block_of_snappy_is_whole_true_about_its_length_and_within_the_limit() {
     assert!(snappy_bytes(&[128, 128, 128, 8, 0, 0, 0], 1 << 30).is_err());
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

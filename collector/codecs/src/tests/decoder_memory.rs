@@ -33,7 +33,7 @@ fn inputs_that_once_exceeded_a_reservation_stay_within_it() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -338,7 +338,7 @@ fn json_with_too_many_records_is_refused() {
     assert_eq!(error, CodecError::TooManyRecords { limit: RECORDS_MAX });
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

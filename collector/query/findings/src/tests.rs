@@ -303,7 +303,7 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
     assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"; 2]);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -268,7 +268,7 @@ fn the_output_stays_within_its_limit() {
     assert_eq!(mask_request(&logs(CARD, &[&[1, 2, 3]]), &job).unwrap_err(), MaskError::TooLong);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -62,7 +62,7 @@ fn the_labels_of_the_target_and_of_relabelling_are_charged() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -294,7 +294,7 @@ proptest! {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -517,7 +517,7 @@ fn what_has_no_meaning_is_refused() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -261,7 +261,7 @@ fn told_places(bytes: &[u8]) -> Vec<u64> {
     (0..).zip(bytes).filter(is_told).map(|(at, _)| at).collect()
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     /// Every byte of the part in turn.

@@ -458,7 +458,7 @@ fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

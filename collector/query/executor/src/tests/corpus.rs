@@ -46,7 +46,7 @@ fn the_corpus_has_whole_parts() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

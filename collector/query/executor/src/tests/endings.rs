@@ -196,7 +196,7 @@ mod suite_limits {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     /// What the index tells takes memory too: without it the texts are read, and the result is the same or says why not.

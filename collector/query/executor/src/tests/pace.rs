@@ -29,7 +29,7 @@ fn many_conditions_are_looked_up_from() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

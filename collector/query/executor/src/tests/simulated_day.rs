@@ -198,7 +198,7 @@ impl Day {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

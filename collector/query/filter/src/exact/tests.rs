@@ -75,7 +75,7 @@ fn white_space_numbers_and_levels_are_as_in_phrases() {
     check("level:'WARN'", &records, &[]);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -114,7 +114,7 @@ proptest! {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -168,7 +168,7 @@ fn sealed(records: &[Record]) -> [Snapshot; 2] {
     })
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

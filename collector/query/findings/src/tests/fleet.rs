@@ -1,6 +1,6 @@
 //! Findings in a fleet with every mix of SDKs and proxies.
 
-mod suite_proofs {
+mod suite_properties {
     use crate::findings;
     use crate::request::FindingsRequest;
     use basics::Timestamp;

@@ -158,7 +158,7 @@ fn a_stored_incident_that_is_cut_off_is_refused() {
     assert!((0..bytes.len()).all(|length| TrackedIncident::decode(&bytes[..length]).is_none()));
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -140,7 +140,7 @@ fn a_new_query_that_always_fails_is_found() {
     scene("java-new-query", "fault").check("web: 100% errors in calls to postgresql/shop");
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

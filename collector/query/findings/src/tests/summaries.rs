@@ -244,7 +244,7 @@ fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
     assert!(searched < 250_000, "{searched}");
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

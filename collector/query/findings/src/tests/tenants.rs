@@ -161,7 +161,7 @@ fn a_blip_that_is_over_comes_after_what_goes_on() {
     );
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -371,7 +371,7 @@ fn looking_after_every_request_raises_no_more_alarms_than_promised() {
     assert!(alarms.count() <= 10);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -158,7 +158,7 @@ fn all_results(snapshot: &Snapshot) -> Vec<(String, String)> {
     results
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -174,7 +174,7 @@ fn workers_together_name_no_more_records_than_the_limit() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

@@ -259,7 +259,7 @@ fn the_series_of_a_histogram_are_one_metric_and_types_are_inferred_from_names() 
     assert_eq!(shown, [("jobs_count", ""), ("rpc", "histogram"), ("up", ""), ("writes_total", "counter")]);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

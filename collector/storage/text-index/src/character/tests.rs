@@ -43,7 +43,7 @@ fn settled_characters_stay_settled_when_folded_and_calm_ones_are_settled() {
     }
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

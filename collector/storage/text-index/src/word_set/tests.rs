@@ -63,7 +63,7 @@ fn a_later_version_is_named() {
     );
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

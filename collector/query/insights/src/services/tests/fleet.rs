@@ -162,7 +162,7 @@ fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
     assert_eq!(requests(150), ["pay 2"]);
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

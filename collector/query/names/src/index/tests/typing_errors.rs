@@ -89,7 +89,7 @@ fn mistyped_korean(name: &str, numbers: &mut Numbers) -> String {
     letters.into_iter().collect()
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]

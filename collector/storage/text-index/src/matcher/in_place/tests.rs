@@ -15,7 +15,7 @@ fn only_what_normalisation_may_change_is_left_undecided() {
     assert_eq!(search("작업 끝"), Some(Verdict::Absent));
 }
 
-mod suite_proofs {
+mod suite_properties {
     use super::*;
 
     #[test]
